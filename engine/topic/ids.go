@@ -1,6 +1,10 @@
 package topic
 
 import (
+	"regexp"
+	"strconv"
+	"strings"
+
 	"lockstep/engine/access"
 	"lockstep/engine/record"
 )
@@ -57,10 +61,24 @@ func (l *log) claimID(m *Message, offset uint64) (name string, err error) {
 		return "", nil
 	}
 	l.tx.put(subkey(l.state, keyID, name), &idUse{offset, l.tx.Sender})
-	if name != m.ID {
+	if name != m.ID || l.mayBeGenerated(m.ID) {
 		m.ID = l.distinctID(m.ID, offset)
 	}
 	return name, nil
+}
+
+// position finds the end of an id that named or distinctID has made, with the topic's number.
+var position = regexp.MustCompile(`(^|~)\d+-(\d+)-\d+$`)
+
+// mayBeGenerated reports whether this topic could give a sender's id to another message. Programs that
+// relay another group's messages keep their plain ids, so only a user's count.
+func (l *log) mayBeGenerated(id string) bool {
+	sender := l.tx.Sender
+	if sender.Name == "" || sender.Claims == "" && !strings.Contains(id, "~") {
+		return false
+	}
+	found := position.FindStringSubmatch(id)
+	return found != nil && found[2] == strconv.FormatUint(uint64(l.ID), 10)
 }
 
 // distinctID extends an id by the one that its message would have without it. It replaces an id that is too long for that.

@@ -141,6 +141,19 @@ func TestEachSendersIDExpiresOnItsOwn(t *testing.T) {
 	same(t, "after its time", result[topic.Appended](g, op).Appended, 1)
 }
 
+func TestNoSenderRepeatsAnIDWithASuffix(t *testing.T) {
+	g := newGroup(t, "jobs: {}")
+	g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: engine.FormatTenants}))
+	send := func(caller, id string) string {
+		g.caller = caller
+		sent := result[topic.Appended](g, topic.Append("jobs", []topic.Draft{{ID: id, Value: []byte("1")}}))
+		return must(g.read().Read("jobs", sent.FirstOffset, 1))[0].ID
+	}
+	same(t, "the first id", send("ann", "m~1"), "m~1")
+	suffixed := send("bob", "m~1")
+	same(t, "its copy differs", send("ann", suffixed) != suffixed, true)
+}
+
 func TestAFullTopicSaysIfWaitingCannotHelp(t *testing.T) {
 	g := newGroup(t, "jobs: {retain: {size: 1KiB}, max_size: 4KiB}")
 	g.send(1, "", strconv.Quote(strings.Repeat("x", 3000)))
