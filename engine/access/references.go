@@ -222,6 +222,22 @@ func (r *Role) Unguarded(old, next *program.Compiled) (procedure, table string) 
 	return "", ""
 }
 
+// JudgedColumns returns the names of the columns of a table that the conditions of a caller's roles may use.
+func (j *Judge) JudgedColumns(who Who, t *schema.Table) (names []string) {
+	for _, name := range j.table.RolesOf(who) {
+		r := j.parsed[name]
+		if r == nil {
+			continue
+		}
+		for _, rule := range r.rowRules(j.schema.Env()) {
+			if judged := j.schema.Table(rule.Table); judged != nil && judged.ID == t.ID {
+				names = append(names, columnsIn(rule.When, t)...)
+			}
+		}
+	}
+	return names
+}
+
 // NamesTable reports whether a role of the caller would permit all rows of a table, which may be gone.
 func (j *Judge) NamesTable(who Who, table string) bool {
 	return slices.ContainsFunc(j.table.RolesOf(who), func(name string) bool {

@@ -101,3 +101,27 @@ procedures:
 	g.want(g.app, feed, salary)
 	g.want(g.app, "GET /tables/people/rows"+at, salary)
 }
+
+// A condition in cents would let every price in euros pass.
+func TestAConditionDoesNotJudgeValuesBeforeTheirConversion(t *testing.T) {
+	const schema = `
+tables:
+  goods: {key: [id], columns: {id: {type: int}, price: {type: int%s}}}
+procedures:
+  all: {body: "scan goods as all\nreturn all"}`
+	g := newTenancy(t)
+	g.want(g.admin, "PUT /schema "+fmt.Sprintf(schema, ""), `"changed":true`)
+	var written struct{ Revision uint64 }
+	decode(t, g.run(g.app, "insert goods {id: 1, price: 50}", "committed"), &written)
+	g.want(g.admin, "PUT /schema "+fmt.Sprintf(schema, ", from: old.price * 100"), `"changed":true`)
+
+	at := fmt.Sprint("?at_revision=", written.Revision)
+	reads := []string{"GET /tables/goods/rows" + at, "POST /sql" + at + ` {"sql": "select * from goods"}`}
+	byPrice, byID := g.holderOf("cheap", "read: [{table: goods, when: row.price < 2000}]"), g.holderOf("first", "read: [{table: goods, when: row.id == 1}]")
+	for _, request := range reads {
+		g.want(byPrice, request, "goods.price meant something else")
+		g.want(byID, request, "50")
+	}
+	caller := g.holderOf("caller", "call: [{procedure: all, rows: {goods: row.price < 2000}}]")
+	g.want(caller, "POST /query"+at+` {"procedure": "all"}`, `"code":"forbidden"`)
+}

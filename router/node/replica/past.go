@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/router"
 	"lockstep/router/api"
 )
@@ -69,11 +70,34 @@ func (v *View) guardReused(p *program.Program) *program.Refusal {
 		if name := v.ownSchema.ReusedName(v.laterSchema.Schema, use.Table); name != "" {
 			return v.otherMeaning(name)
 		}
-		if t := v.Compiled().Table(use.Table); t != nil && v.laterSchema.Table(t.Name) == nil {
+		t := v.Compiled().Table(use.Table)
+		if t == nil {
+			continue
+		}
+		if v.laterSchema.Table(t.Name) == nil {
 			return v.otherMeaning(t.Name)
+		}
+		if name := v.judgedAndConverted(t); name != "" {
+			return v.otherMeaning(t.Name + "." + name)
 		}
 	}
 	return nil
+}
+
+// judgedAndConverted returns a column that the caller's conditions use, and that was converted since the
+// view's revision. Today's conditions are written for today's values, such as cents in place of euros.
+func (v *View) judgedAndConverted(t *schema.Table) string {
+	if v.Rules.SeesAll(v.Who, v.Now().UnixMilli(), t.Name) {
+		return ""
+	}
+	later := v.laterSchema.Table(t.Name)
+	for _, name := range v.Rules.JudgedColumns(v.Who, t) {
+		column, _ := t.Column(name)
+		if _, kept := later.ColumnByID(t.Columns[column].ID); !kept {
+			return name
+		}
+	}
+	return ""
 }
 
 func (v *View) otherMeaning(name string) *program.Refusal {
