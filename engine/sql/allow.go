@@ -87,6 +87,7 @@ var alternatives = map[string]string{
 	"begin": asOneRequest, "start": asOneRequest, "commit": asOneRequest, "rollback": asOneRequest, "savepoint": asOneRequest,
 	"show": asSchemaShow, "describe": asSchemaShow, "pragma": asSchemaShow,
 	"explain": "send the SELECT with explain=true, or run lockstep sql --explain",
+	"#":       asComment, "/": asComment,
 }
 
 // checkText rejects other statements than SELECT with a helpful message. The authorizer would

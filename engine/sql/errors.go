@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -91,11 +94,39 @@ var dialect = map[string]string{
 	"zone": "datetime(t, 'Europe/Berlin')", "timezone": "datetime(t, 'Europe/Berlin')", "convert_tz": "datetime(t, 'Europe/Berlin')",
 }
 
+const (
+	asComment = "a comment begins with --"
+	asQuote   = "a backslash escapes nothing, so write a quote within text twice, as in 'it''s'"
+)
+
+// spellingHint returns advice for the first comment or escape of another language in a text, or "". It is
+// only for syntax errors, because #name is a parameter too, and 'C:\' is a whole text.
+func spellingHint(text string) string {
+	list := tokens(text)
+	hasOpenQuote := slices.ContainsFunc(list, func(t token) bool { return t.text == "'" })
+	for _, t := range list {
+		rest := text[t.end:]
+		next, _ := utf8.DecodeRuneInString(rest)
+		switch {
+		case t.text == "'":
+			return "" // the rest is text
+		case t.text == "#" && next != '>', t.text == "/" && next == '/' && !strings.HasPrefix(rest, "/*"):
+			return "; " + asComment
+		case strings.HasSuffix(t.text, `\'`) && (hasOpenQuote || unicode.IsLetter(next) || unicode.IsDigit(next)):
+			return "; " + asQuote
+		}
+	}
+	return ""
+}
+
 // rejected explains why SQLite could not prepare a statement.
 func (c *conn) rejected(s *statement, err error) error {
 	detail := message(err)
 	if name, ok := strings.CutPrefix(detail, "no such table: "); ok {
 		return c.unknownTable(name)
+	}
+	if strings.HasSuffix(detail, "syntax error") || strings.HasPrefix(detail, "unrecognized token") {
+		detail += spellingHint(s.text)
 	}
 	function, unknown := strings.CutPrefix(strings.ToLower(detail), "no such function: ")
 	for _, token := range s.tokens {

@@ -37,3 +37,29 @@ func TestAliasesInOtherScriptsNeedNoQuotes(t *testing.T) {
 		t.Error("a call with wide brackets is accepted")
 	}
 }
+
+func TestSpellingsOfOtherDatabasesGetOurs(t *testing.T) {
+	g := newGroup(t, "tables: {t: {key: [id], columns: {id: {type: int}, s: {type: string}}}}")
+	const comment, quote = "a comment begins with --", "'it''s'"
+	for form, want := range map[string]string{
+		"%s # why\nwhere id = 1":          comment,
+		"%s where id = 1 #why":            comment,
+		"%s // it's so\nwhere id = 1":     comment,
+		"# why\n%s":                       comment,
+		"// why\n%s":                      comment,
+		`%s where s = 'it\'s # so'`:       quote,
+		`%s where s = 'the dogs\' food'`:  quote,
+		`%s where s = 'a \'b\' c'`:        quote,
+		`%s where s = 'C:\' and and`:      "",
+		`%s where s = 'http://a`:          "",
+		`%s where s #> 'a' and s = '# b'`: "",
+	} {
+		_, _, read := g.query(&Request{Text: fmt.Sprintf(form, "select id from t")}, Options{})
+		_, written := g.evaluate(fmt.Appendf(nil, `{"statements": [{"sql": %s}]}`, must(json.Marshal(fmt.Sprintf(form, "delete from t")))), false)
+		for _, got := range []string{fmt.Sprint(read), fmt.Sprint(written)} {
+			if strings.Contains(got, comment) != (want == comment) || strings.Contains(got, quote) != (want == quote) {
+				t.Errorf("%q: got %s", form, got)
+			}
+		}
+	}
+}

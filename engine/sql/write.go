@@ -143,7 +143,8 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	trees, err := parser.Options{UpdateDeleteLimit: true}.ParseString(text)
 	if wrong, ok := errors.AsType[*parser.Error](err); ok {
 		at := min(max(wrong.Offset, 0), len(text))
-		return nil, placed(wrong.Message+syntaxHint(list, len(tokens(text[:at]))), text, at)
+		hint := cmp.Or(spellingHint(text), syntaxHint(list, len(tokens(text[:at]))))
+		return nil, placed(wrong.Message+hint, text, at)
 	} else if err != nil || len(trees) != 1 {
 		return nil, invalid("the text has more than one statement: give each its own item in statements")
 	}
