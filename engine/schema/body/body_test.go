@@ -209,3 +209,19 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestFieldsThatAndJoinsAreToldOfTheComma(t *testing.T) {
+	for text, want := range map[string]string{
+		"update t[1] set n = 0 and s = 'x'":    "a comma separates",
+		"upsert t[1] set n = 0\n  AND s = 'x'": "a comma separates",
+		"update t[1] set n = 0 && s = 'x'":     "a comma separates",
+		"let n = 0 and s = 'x'":                "a comma separates",
+		"insert t {n: 0 and s: 'x'}":           "a comma separates",
+		"call p(n: 0 && s: 'x')":               "a comma separates",
+		"update t[1] set ok = a and b == 1":    "and is written &&",
+	} {
+		if _, _, problems := parse(text); len(problems) != 1 || !strings.Contains(problems[0].Detail, want) {
+			t.Errorf("%q: got %v", text, problems)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package body
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"lockstep/engine/schema/tree"
@@ -44,6 +45,23 @@ func (p *parser) checkIndent(first token) {
 		p.fail(first, "this line and the statement before it mix tabs and spaces; indent both with spaces")
 	}
 	p.indent = first.indent
+}
+
+// refuseJoinedFields reports an "and" or a && that stands for the comma before another field. The parser
+// has read a value, and between is what follows the name of a field.
+func (p *parser) refuseJoinedFields(between string) {
+	const detail = "a comma separates this from the next name, not %s"
+	used := len(p.whole) - len(p.tokens)
+	and := tokenAt(p.whole, used-2) // the value has swallowed a && and the next name
+	switch {
+	case strings.EqualFold(p.peek().text, "and") && tokenAt(p.tokens, 2).text == between:
+		p.fail(p.peek(), detail, strconv.Quote(p.peek().text))
+	case and.text != "&&" || p.peek().text != between:
+	case between == "=":
+		p.fail(and, detail+"; within a value, equality is written ==", and.text)
+	default:
+		p.fail(and, detail, and.text)
+	}
 }
 
 // wrong reports the next token. wanted may be empty.

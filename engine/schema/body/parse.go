@@ -405,6 +405,7 @@ func (p *parser) fields(at token, between, end string, item func() *tree.Node) *
 		seen[field] = true
 		p.need(between)
 		if put(n, field, item()); !p.accept(",") {
+			p.refuseJoinedFields(between)
 			break
 		}
 	}
