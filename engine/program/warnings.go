@@ -189,6 +189,7 @@ func (r *review) step(kind string, body tree.Cursor, known lang.Claim) (learned 
 }
 
 func (r *review) plainStep(kind string, body tree.Cursor, known lang.Claim) {
+	r.doubtPoints(kind, body)
 	bound := lang.Type{Kind: lang.KJSON}
 	if t := r.schema.Table(written(body.Field("table"))); t != nil {
 		bound = lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: body.Field("optional").Flag()}
@@ -214,6 +215,32 @@ func (r *review) plainStep(kind string, body tree.Cursor, known lang.Claim) {
 		r.task(body.Field("task"))
 	}
 	r.Declare(written(body.Field("as")), bound)
+}
+
+// doubtPoints warns of numbers like 1.000 where a step wants a whole number.
+func (r *review) doubtPoints(kind string, body tree.Cursor) {
+	doubt := func(at tree.Cursor, want lang.Type) {
+		if want.Kind == lang.KInt || want.Kind == lang.KUint {
+			at.DoubtPoint()
+		}
+	}
+	body.Field("limit").DoubtPoint()
+	if kind == "call" {
+		for _, param := range r.schema.calledBy(body).Params {
+			doubt(body.Field("params").Field(param.Name), param.Type)
+		}
+	}
+	t := r.schema.Table(written(body.Field("table")))
+	if t == nil {
+		return
+	}
+	for _, col := range t.Columns {
+		doubt(body.Field("row").Field(col.Name), col.Type)
+		doubt(body.Field("set").Field(col.Name), col.Type)
+	}
+	for i, part := range body.Field("key").Elements() {
+		doubt(part, t.Columns[t.Key[i]].Type)
+	}
 }
 
 // stored warns of a constant that its column refuses.

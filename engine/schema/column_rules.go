@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -79,7 +80,8 @@ func compileOneOf(col *Column, c tree.Cursor) {
 		case e.Node.Kind == tree.Null:
 			e.Fail(tree.Invalid, "one_of doesn't list null; optional: true allows it")
 		case wrong != nil:
-			e.Fail(tree.Invalid, "%.100s is not of type %s; one_of lists plain values, with quotes around text that looks like something else", text, col.Type.Kind)
+			const format = "%.100s is not of type %s; one_of lists plain values, with quotes around text that looks like something else"
+			e.FailReworded(Problem{Fault: tree.Invalid, Detail: fmt.Sprintf(format, e.Node.Written(), col.Type.Kind)}, fmt.Sprintf(format, text, col.Type.Kind))
 		default:
 			allow(col, v, e)
 		}

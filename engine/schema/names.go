@@ -3,6 +3,7 @@ package schema
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/prose"
@@ -120,7 +121,8 @@ func Expression(c tree.Cursor, env *lang.Env, scope *lang.Scope, want *lang.Type
 	}
 	v, t, problem := literal(c.Node, want)
 	if problem != "" {
-		c.Fail(tree.Invalid, "%s", problem)
+		asTyped := strings.Replace(problem, "the number "+c.Node.Text, "the number "+c.Node.Written(), 1)
+		c.FailReworded(Problem{Fault: tree.Invalid, Detail: asTyped}, problem)
 		return nil
 	}
 	return lang.Literal(v, t)

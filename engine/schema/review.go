@@ -2,6 +2,7 @@ package schema
 
 import (
 	"lockstep/engine/schema/body"
+	"lockstep/engine/schema/tree"
 )
 
 // expressionPlaces are the parts of a schema that have expressions.
@@ -21,7 +22,24 @@ func (d *Document) Review(present *Document) *body.Review {
 		r.Stored = present.canonical
 	}
 	r.Document(d.root, expressionPlaces...)
+	for _, table := range tree.Root(d.root, &r.Doubts).Field("tables").Entries() {
+		doubtPoints(table.Value.Field("columns"))
+	}
 	return r
+}
+
+// doubtPoints warns of numbers like 1.000 in columns of whole numbers.
+func doubtPoints(columns tree.Cursor) {
+	for _, column := range columns.Entries() {
+		at := column.Value
+		typ := at.Field("type")
+		if !typ.Here() || typ.Node.Text != "int" && typ.Node.Text != "uint" {
+			continue
+		}
+		for _, number := range append(at.Field("one_of").Elements(), at.Field("default"), at.Field("from"), at.Field("computed")) {
+			number.DoubtPoint()
+		}
+	}
 }
 
 // Mistakes returns those of the Review of a group's first schema. It leaves other problems to Parse.

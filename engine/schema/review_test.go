@@ -89,3 +89,18 @@ func TestOnlyNewMistakesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestNumbersMeanWhatTheyShow(t *testing.T) {
+	const column = "tables: {t: {columns: {a: {%s}}}}"
+	for src, want := range map[string]string{
+		fmt.Sprintf(column, "type: int, one_of: [500, 1,000]"):   "1: warning: 1,000 is two numbers; write 1000",
+		fmt.Sprintf(column, "type: int, default: 1.000"):         "1: warning: 1.000 is 1, because the point begins a fraction; write 1000 or 1",
+		fmt.Sprintf(column, "type: uint, one_of: [500, 20.000]"): "1: warning: 20.000 is 20,",
+		fmt.Sprintf(column, "type: int, default: 1.0"):           "",
+		fmt.Sprintf(column, "type: decimal, default: 1.000"):     "",
+	} {
+		if got := reviewed(src, nil); !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %s", src, got)
+		}
+	}
+}

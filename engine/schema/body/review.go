@@ -191,7 +191,6 @@ const (
 
 var (
 	bareDate = regexp.MustCompile(`^[12]\d{3}-[01]\d-[0-3]\d$`)
-	grouped  = regexp.MustCompile(`^[1-9]\d{0,2},0\d\d\b`)
 	divisor  = regexp.MustCompile(`^//\s*\(?(\d+(\.\d+)?|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>#]|==|,\s*\w+\s*[=:])`)
 
 	// remark matches comments that only begin like a divisor: 19% VAT, 1) debit, 1-based, and a date.
@@ -272,8 +271,8 @@ func misreadConstant(tokens []token) finding {
 	for _, t := range tokens[1:min(5, len(tokens))] {
 		text += t.gap + t.text
 	}
-	if number := grouped.FindString(text); number != "" {
-		return finding{fmt.Sprintf("%s is two numbers; write %s", number, strings.ReplaceAll(number, ",", "")), likely}
+	if detail := tree.SplitNumber(text); detail != "" {
+		return finding{detail, likely}
 	}
 	if bareDate.MatchString(text) {
 		return finding{fmt.Sprintf("%s is a subtraction; write date('%[1]s')", text), likely}

@@ -103,7 +103,7 @@ func decode(src []byte) (*yaml.Node, *Problem) {
 }
 
 func syntaxProblem(err error) *Problem {
-	p := &Problem{Detail: "not YAML: " + yamlLine.ReplaceAllString(err.Error(), "") + flowHint(err.Error())}
+	p := &Problem{Detail: "not YAML: " + yamlLine.ReplaceAllString(err.Error(), "") + flowHint(err.Error()) + aliasHint(err.Error())}
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil && m[1] != "" {
 		p.Line, _ = strconv.Atoi(m[1])
 	}

@@ -2,6 +2,14 @@ package tree
 
 import "strings"
 
+// Written returns a value for messages: as it was typed, such as 010 or 1.10, or else as JSON.
+func (n *Node) Written() string {
+	if n.written != "" {
+		return n.written
+	}
+	return string(n.AppendCanonical(nil))
+}
+
 // KeepDigits gives each Float in a tree the digits that were written, instead of those of the
 // nearest double. Decimals need them. n may be nil.
 func (n *Node) KeepDigits() {

@@ -17,9 +17,10 @@ var (
 	// valueInLine matches a line, and in its group what follows the dashes and the key.
 	valueInLine = regexp.MustCompile(`^ *(?:- +)*(?:(?:[\w.?-]+|"[^"]*"): +)?(.*)`)
 	// unquotedValue matches the values that are a syntax error without quotes.
-	unquotedValue = regexp.MustCompile(`^(?:[!@%\x60].|\*(?:\W|$)|(?:'[^']*'|"[^"]*"|\[[^\]]*\]) *(?:[-+.=!<>]|in )|[\w(][^#]*: )`)
-	tagInFlow     = regexp.MustCompile(`^[\[{](?:.*[:,\[])? *(![^,\]}]*)`)
-	continuation  = regexp.MustCompile(`^(?:&&|\|\|)`)
+	unquotedValue = regexp.MustCompile(`^(?:[!@%\x60].|\*(?:\W|$)|(?:'[^']*'|"[^"]*"|\[[^\]]*\]) *(?:[-+.=!<>]|in )|\{[\w.]+\} *[^\s,#\]}]|[\w(][^#]*: )`)
+	// unquotedInFlow matches […] or {…}, and in its group such a value within.
+	unquotedInFlow = regexp.MustCompile(`^[\[{](?:(?:[^'"#]|'[^']*'|"[^"]*")*[:,\[])? *((?:[!@%\x60]|\*[^\w,\]}])[^,\]}]*|\*\B)`)
+	continuation   = regexp.MustCompile(`^(?:&&|\|\|)`)
 )
 
 // explain gives a syntax error the line that causes it, and its cause if that is a common one.
@@ -64,8 +65,8 @@ func causeInLine(line string) string {
 		return "the value has ended before this line; write an expression of several lines as a block that begins with |, and its comments with //"
 	case strings.ContainsAny(quotedText.ReplaceAllString(value, ""), "‘’“”"):
 		return `this line has curly quotes; write ' or "`
-	case tagInFlow.MatchString(value):
-		return needsQuoting(tagInFlow.FindStringSubmatch(value)[1])
+	case unquotedInFlow.MatchString(value):
+		return needsQuoting(unquotedInFlow.FindStringSubmatch(value)[1])
 	case unquotedValue.MatchString(value):
 		return needsQuoting(value)
 	}

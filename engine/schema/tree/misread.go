@@ -59,6 +59,7 @@ func (r *proofreader) node(y *yaml.Node, at *Path) *Problem {
 		if p := cmp.Or(r.node(child, place), r.lostSetting(y, i, place)); p != nil {
 			return p
 		}
+		r.doubtSplitNumber(y, i, place)
 	}
 	return nil
 }
@@ -267,7 +268,9 @@ func needsQuoting(value string) string {
 	switch value[0] {
 	case '!':
 		cause = droppedTag
-	case '\'', '"', '[', '{':
+	case '{':
+		cause = "YAML reads a leading { as the beginning of an object"
+	case '\'', '"', '[':
 		cause = "YAML ends a value at the quote or bracket that closes its first one"
 	case '*', '&':
 		cause = "YAML reads a leading " + value[:1] + " as the name of another value"

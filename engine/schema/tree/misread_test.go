@@ -25,6 +25,13 @@ var misreadings = []struct {
 	{"a:\n  b: 1\n  when: 'x' in roles\n  c: 1", 3, `"'x' in roles"`},
 	{"a: 1\nb: c ? 1 : 2", 2, `"c ? 1 : 2"`},
 	{"group: *", 1, `"*"`},
+	{"a: 1\nread: [*]", 2, `in quotes: "*"`},
+	{"read: ['a, b', *.txt, c]", 1, `in quotes: "*.txt"`},
+	{"a: {read: *, b: 1}", 1, `in quotes: "*"`},
+	{"a: [b, @c]", 1, `in quotes: "@c"`},
+	{"a: 1\nread: [*_log]", 2, "begins with * in quotes"},
+	{"write:\n  - a/\n  - {caller.user}/", 3, `in quotes: "{caller.user}/"`},
+	{"write: {caller.user}-a/ # why", 1, `in quotes: "{caller.user}-a/"`},
 	{"when: a # why\n  && b", 2, "has ended before this line"},
 	{"when: tag == 'a #1'", 1, `"tag == 'a #1'"`},
 	{"body: >\n  a = 1\n  b = 2 # why\n  c = 3", 3, "swallows line 4; begin it with |"},
@@ -154,5 +161,32 @@ func TestAValueThatACommentSwallowsIsADoubt(t *testing.T) {
 		if doubts := Doubts([]byte(src)); len(doubts) != want || want > 0 && !strings.Contains(doubts[0], "'#fff'") {
 			t.Errorf("%q: got %q", src, doubts)
 		}
+	}
+}
+
+func TestANumberThatACommaSplitsIsADoubt(t *testing.T) {
+	for src, want := range map[string]string{
+		"a: [500, 1,000]":                     "a[1] (line 1): 1,000 is two numbers; write 1000",
+		"a: [-1,050.5]":                       "1,050 is two numbers",
+		"a: {n: 1,000}":                       "1,000 is two numbers",
+		"a: [[2,000,000]]":                    "2,000,000 is several numbers; write 2000000",
+		"a: [100,200,300]":                    "",
+		"a: [1, 000, 1,0]":                    "",
+		"a: ['1,000', 1,\n              000]": "",
+		"a:\n- 1,000":                         "",
+	} {
+		got := strings.Join(Doubts([]byte(src)), "\n")
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: got %q", src, got)
+		}
+	}
+}
+
+func TestAPlaceholderWithoutQuotesExplainsItsProblem(t *testing.T) {
+	n, _ := Parse([]byte("a: {caller.user}"), yamlLimits)
+	var ps Problems
+	Root(n, &ps).Field("a").Text()
+	if got := fmt.Sprint(ps.List()); !strings.Contains(got, `in quotes: "{caller.user}"`) {
+		t.Errorf("got %s", got)
 	}
 }

@@ -58,7 +58,7 @@ type Node struct {
 
 	cut *Problem // replaces the problems of this node: see CutByComma
 
-	written string // Float: the text in the document; see KeepDigits
+	written string // Float, and in YAML any scalar but String: the text in the document; see KeepDigits
 }
 
 // FromYAML reports whether YAML has read the node, and so may have removed quotes that were meant for an expression.

@@ -112,6 +112,9 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 		if problem := scalar(n, y); problem != "" {
 			return r.fail(Malformed, y, at, "%s", problem)
 		}
+		if n.Kind != String {
+			n.written = y.Value
+		}
 		n.typed = r.typed[y].lines
 		if y.Style == yaml.LiteralStyle {
 			n.margin = marginOf(y.Value, r.lines, y.Line)
