@@ -177,7 +177,7 @@ func (rq *Request) appendProblem(dst []byte, p *api.Problem) []byte {
 	}
 	rq.srv.explainFence(p)
 	rq.hideNames(p)
-	return p.AppendJSON(dst)
+	return p.WithGroupNamed().AppendJSON(dst)
 }
 
 // explainFence gives the real reason why a fenced node finds no primary or majority. The usual advice

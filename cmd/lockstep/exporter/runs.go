@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/engine"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -62,7 +63,8 @@ func (e *Export) runsOfCommands(ctx context.Context) (runs []unfinishedRun, err 
 		}
 	}
 	for _, statement := range document.Derived.Statements {
-		runs = append(runs, unfinishedRun{statement.Table, statement.String(), statement.AbandonCommand()})
+		abandon := api.NameGroup(statement.AbandonCommand(), e.group)
+		runs = append(runs, unfinishedRun{statement.Table, statement.String(), abandon})
 	}
 	return runs, nil
 }

@@ -32,9 +32,13 @@ func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *api.Sch
 		plan.Passes = append(plan.Passes, api.SchemaPass(p))
 	}
 	plan.Warnings = slices.Concat(plan.Warnings, c.roleWarnings(cmp.Or(r.Next, view.Compiled()), put.HideRoles))
+	for i, text := range plan.Warnings {
+		plan.Warnings[i] = api.NameGroup(text, c.Group)
+	}
 	known, err := c.dependants(view.View, r.Next, put.HideRoles)
 	all := slices.Concat(known, r.Dependants)
 	for _, d := range all[:min(len(all), shownDependants)] {
+		d.Detail = api.NameGroup(d.Detail, c.Group)
 		plan.Dependants = append(plan.Dependants, api.SchemaDependant(d))
 	}
 	plan.MoreDependants = len(all) - len(plan.Dependants)
