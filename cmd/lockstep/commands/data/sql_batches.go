@@ -81,7 +81,7 @@ func (b *sqlBatches) checkFlags(cmd *cobra.Command, args []string) error {
 
 func checkAbandon(cmd *cobra.Command, args []string) error {
 	if len(args) > 1 {
-		return cli.Usagef("--abandon takes the id of a run, and no statement: lockstep sql GROUP --write --batches --abandon ID")
+		return cli.Usagef("--abandon takes the id of a run, and no statement: lockstep sql %s --write --batches --abandon ID", cli.CommandLine(args[0]))
 	}
 	if given := changedFlag(cmd, "batch", "skip-failed", "again", "restart", "status", "dry-run", "file", "id"); given != "" {
 		return cli.Usagef("--abandon runs nothing: leave out %s", given)
@@ -132,6 +132,9 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 	began := time.Now()
 	rest, err := b.preview(ctx, passed > 0)
 	b.next.Wait = previewsPerStart * time.Since(began)
+	if client.HasCode(err, "forbidden") && passed > 0 {
+		return b.forbidden(err, passed)
+	}
 	if err != nil || b.writes.dryRun {
 		return err
 	}
@@ -291,6 +294,8 @@ func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, pas
 	switch refusal, _ := errors.AsType[*client.Problem](err); {
 	case client.HasCode(err, "conflict"):
 		err = fmt.Errorf("%w\nThis run can't continue: --status shows the latest one, and %s", err, b.restart())
+	case client.HasCode(err, "forbidden"):
+		err = b.forbidden(err, before)
 	case err != nil && before > 0 && (last != nil && len(last.Failed) > 0 || refusal != nil && refusal.Recorded()):
 		err = fmt.Errorf("%w %s", b.flags.Stopped(b.next.Run, err), changedStatement)
 	case err != nil:
@@ -300,6 +305,15 @@ func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, pas
 		err = cmp.Or(err, b.report(last))
 	}
 	return err
+}
+
+// forbidden adds both ways past a row that the caller may not change. passed counts the rows that the run has handled.
+func (b *sqlBatches) forbidden(err error, passed int64) error {
+	err = fmt.Errorf("%w\nWithout that right, exclude the forbidden rows in the statement's condition", b.flags.Stopped(b.next.Run, err))
+	if passed == 0 {
+		return err
+	}
+	return fmt.Errorf("%w. %s", err, changedStatement)
 }
 
 func (b *sqlBatches) report(p *client.OverProgress) error {

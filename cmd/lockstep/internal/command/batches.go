@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -66,7 +67,21 @@ func (r *Batches) Stopped(number int64, err error) error {
 	case r.Again:
 		advice = fmt.Sprintf("Repeat the command to continue, unless --status shows that run %d has finished.", number)
 	}
-	return fmt.Errorf("%w\n%s", err, advice)
+	return fmt.Errorf("%w\n%s%s", err, firstStep(err), advice)
+}
+
+// firstStep says what must happen before a repetition can help. It is empty if the error may pass by itself.
+func firstStep(err error) string {
+	p, refused := errors.AsType[*client.Problem](err)
+	switch {
+	case !refused, p.Retryable, p.Outcome == client.Unknown, p.Status >= http.StatusInternalServerError, isBlocked(err):
+		return ""
+	case p.Code == "forbidden":
+		return "The run needs that right, and --skip-failed never skips a forbidden row. First get the right from an admin, or use a token that has it.\n"
+	case p.Code == "unauthenticated":
+		return "First get a valid token.\n"
+	}
+	return "First remove that cause, or the run stops there again.\n"
 }
 
 // Work is what differs between the kinds of runs.
