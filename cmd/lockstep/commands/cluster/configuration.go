@@ -82,10 +82,10 @@ folder names.
 While a schema changes, the roles that change with it permit only what both their versions
 permit, and such consumers and mirrors are paused. The plan lists them.
 
---check only compares, and exits with 1 if the cluster differs. That includes roles, consumers
-and tasks without a file, if the folder has their group.yaml. The role config-reader is enough,
-but it can't compare values that look like credentials. If a file has such a value in place
-of (hidden), the check names it and fails, unless you give --skip-hidden.
+--check only compares, and exits with 1 if the cluster differs. That includes schemas, roles,
+consumers and tasks without a file, if the folder has their group.yaml. The role config-reader
+is enough, but it can't compare values that look like credentials. If a file has such a value in
+place of (hidden), the check names it and fails, unless you give --skip-hidden.
 
 A deployed task's file names its program, but doesn't have it. If the group has that program,
 apply begins a rollout and doesn't wait for its end. Otherwise it skips the task, applies

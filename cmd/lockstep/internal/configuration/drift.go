@@ -3,6 +3,7 @@ package configuration
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,10 +15,16 @@ import (
 type Leftover struct {
 	Ref
 	Remove string `json:"remove,omitempty"` // the command; groups and schemas have none, because they hold data
+	Save   string `json:"save,omitempty"`   // the command that writes the missing file of a schema
 	Drift  bool   `json:"drift,omitempty"`  // the folder describes all groups that it concerns
 }
 
 func (p *Plan) leftover(o *object) Leftover {
+	if group := p.folder[Ref{kindGroup, o.Name}]; o.Kind == kindSchema && group != nil {
+		get := cli.CommandLine(slices.Concat([]string{"lockstep", "schema", "get", o.Name, "-o", "yaml"}, p.o.ClusterFlags)...)
+		file := filepath.Join(filepath.Dir(group.file), "schema.yaml")
+		return Leftover{Ref: o.Ref, Save: get + " > " + cli.CommandLine(file), Drift: true}
+	}
 	if o.Kind == kindGroup || o.Kind == kindSchema {
 		return Leftover{Ref: o.Ref}
 	}
@@ -45,6 +52,9 @@ func (l Leftover) line() string {
 	text := fmt.Sprintf("keep %s, which is only in the cluster", l.Ref)
 	if l.Remove != "" {
 		text += " and still active; to remove it: " + l.Remove
+	}
+	if l.Save != "" {
+		text += "; to add its file: " + l.Save
 	}
 	return text
 }

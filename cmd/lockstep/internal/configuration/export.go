@@ -45,6 +45,9 @@ func Export(ctx context.Context, cl *client.Client, dir string, confirm func(*cl
 		return nil, err
 	}
 	e := &Exported{Written: []string{}, Removed: []string{}, Warnings: []string{}}
+	if err := e.warnOfPauses(ctx, c); err != nil {
+		return nil, err
+	}
 	texts, err := e.compare(&s, c)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const billingSchedules = `
+tables: {t: {key: [id], columns: {id: {type: int}}}}
+procedures: {bill: {body: return 1}}
+schedules: {yearly: {cron: "0 0 1 6 *", call: bill}, other: {cron: "0 0 1 7 *", call: bill}}`
+
+func TestSlowExportsWarnOfEveryPause(t *testing.T) {
+	t.Parallel()
+	server := addresses(startOneNode(t, "--schema", schemaFile(t, billingSchedules)))
+	flags := []string{"--server", server}
+	configuration := []string{"cluster", "export", "--out", t.TempDir()}
+	rows := []string{"export", "bank", "--all", "--format", "sql"}
+	if shown := wantOutcome(t, flags, 0, "", configuration...) + wantOutcome(t, flags, 0, "", rows...); strings.Contains(shown, "pause") {
+		t.Error(shown)
+	}
+
+	wantOutcome(t, flags, 0, "", "schedule", "pause", "bank", "yearly")
+	if shown := wantOutcome(t, flags, 0, "the schedule yearly of bank is paused", configuration...); strings.Contains(shown, "other") {
+		t.Error(shown)
+	}
+	wantOutcome(t, flags, 0, "", "schedule", "pause", "bank")
+	wantOutcome(t, flags, 0, "the timers of bank are paused", configuration...)
+	wantOutcome(t, flags, 0, "the schedule other of bank is paused", configuration...)
+	wantOutcome(t, flags, 0, "the pause of the group's timers", rows...)
+
+	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(server, "http://")})
+	restored := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/cluster/restore" {
+			_, _ = io.WriteString(w, `{"status":"paused"}`)
+			return
+		}
+		node.ServeHTTP(w, r)
+	})
+	for _, args := range [][]string{configuration, rows} {
+		wantOutcome(t, []string{"--server", restored.URL}, 0, "the cluster is paused since its restore", args...)
+	}
+}
+
+func TestSlowAMissingSchemaFileIsDrift(t *testing.T) {
+	t.Parallel()
+	server := addresses(startOneNode(t, "--schema", schemaFile(t, billingSchedules)))
+	flags := []string{"--server", server}
+	dir := configFolder(t, t.TempDir(), "groups/bank/group.yaml", "copies: 1")
+	get := "lockstep schema get bank -o yaml --server " + server
+	shown := wantOutcome(t, flags, 1, "schema bank (it has no file)", "apply", dir, "--check")
+	if !strings.Contains(shown, get+" > ") {
+		t.Error(shown)
+	}
+	wantOutcome(t, flags, 0, "keep schema bank", "apply", dir, "--yes")
+	writeFile(t, filepath.Join(dir, "groups/bank/schema.yaml"), must(t, strings.Fields(get)[1:]...))
+	wantOutcome(t, flags, 0, "0 to change, 2 unchanged", "apply", dir, "--check")
+}
