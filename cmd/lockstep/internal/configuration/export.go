@@ -131,11 +131,11 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 	for _, file := range s.strays {
 		e.warnf("%s: no object has this path, so lockstep apply will refuse the folder", file)
 	}
-	files, taken, mistakes := objects{}, spellings{}, map[string]string{}
+	files, taken, mistakes := objects{}, spellings{}, map[string]error{}
 	for _, o := range s.found {
 		if err := o.load(); err != nil {
 			o.doc = nil
-			mistakes[o.file], _, _ = strings.Cut(err.Error(), "\n")
+			mistakes[o.file] = err
 		}
 		switch is := cluster[o.key()]; {
 		case is != nil && is.Kind == o.Kind && files[o.Ref] != nil:
@@ -167,7 +167,7 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 		} else if isFolder(was.file) {
 			return nil, fmt.Errorf("%s differs from the schema of %s, and an export can't divide that among files: apply the folder first, or remove it to get one file", was.file, is.Name)
 		} else if was.doc == nil {
-			e.lostFiles = append(e.lostFiles, fmt.Sprintf("%s (it is invalid: %s)", was.file, mistakes[was.file]))
+			e.lostFiles = append(e.lostFiles, fmt.Sprintf("%s (it is invalid: %v)", was.file, mistakes[was.file]))
 		}
 		if _, secrets := is.masked(); len(secrets) > 0 {
 			e.warnf("%s: these may be credentials, and are %s: %s", was.file, hidden, strings.Join(slices.Sorted(maps.Keys(secrets)), ", "))
