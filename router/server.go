@@ -222,7 +222,9 @@ func (s *Server) find(name string) (*localGroup, *api.Problem) {
 	if f := s.cachedGroup(name, g); f != nil {
 		return f, nil
 	}
-	s.forgetDeleted() // each keeps its closed replica in memory
+	if _, reopened := s.localGroups.Load(name); !reopened {
+		s.forgetDeleted() // each keeps its closed replica in memory
+	}
 	f := &localGroup{Group: g, name: name, contention: newContention(), tally: s.metrics.tallyOf(name)}
 	f.rounds = newRounds(s.ctx, g.ReadIndex, s.cfg.Tick, s.metrics.rounds.Inc)
 	g.Watch(f.rounds.overdue)
