@@ -57,6 +57,8 @@ func TestAPointBetweenThousandsGetsAWarning(t *testing.T) {
 		"delete t[1.000]":                  true,
 		"scan t limit 1.000 as a":          true,
 		"call q(n: 1.000)":                 true,
+		"later q(n: 1.000) in 1h id 'a'":   true,
+		"scan t from [1.000] as a":         true,
 		"update t[1] set x = 1.000":        false,
 	} {
 		if got := reviewBody(t, body, program.Warnings); strings.Contains(got, "write 1000 or 1") != warns {

@@ -225,8 +225,9 @@ func (r *review) doubtPoints(kind string, body tree.Cursor) {
 		}
 	}
 	body.Field("limit").DoubtPoint()
-	if kind == "call" {
-		for _, param := range r.schema.calledBy(body).Params {
+	calleeField := map[string]string{"call": "procedure", "later": "call"}[kind]
+	if at, calls := r.schema.Procedure(written(body.Field(calleeField))); calls {
+		for _, param := range r.schema.Procs[at].Params {
 			doubt(body.Field("params").Field(param.Name), param.Type)
 		}
 	}
@@ -238,9 +239,23 @@ func (r *review) doubtPoints(kind string, body tree.Cursor) {
 		doubt(body.Field("row").Field(col.Name), col.Type)
 		doubt(body.Field("set").Field(col.Name), col.Type)
 	}
-	for i, part := range body.Field("key").Elements() {
-		doubt(part, t.Columns[t.Key[i]].Type)
+	order := t.Key
+	if x := t.Index(written(body.Field("index"))); x != nil {
+		order = slices.Concat(x.Columns, t.Key)
 	}
+	doubtParts := func(field string, first int) (next int) {
+		for _, part := range body.Field(field).Elements() {
+			if first < len(order) {
+				doubt(part, t.Columns[order[first]].Type)
+			}
+			first++
+		}
+		return first
+	}
+	doubtParts("key", 0)
+	afterPrefix := doubtParts("prefix", 0)
+	doubtParts("from", afterPrefix)
+	doubtParts("to", afterPrefix)
 }
 
 // stored warns of a constant that its column refuses.

@@ -58,6 +58,9 @@ func TestBodiesMeanWhatTheyShow(t *testing.T) {
 		"|\nlet a = n * 19 / 100 // 19% VAT\nlet b = 1 // 0 = none": "",
 		"|\nlet a = 1 // 1-based\nlet b = 2 // 2026-01-02":          "",
 		"|\nlet a = 1 // 1) debit\nlet b = 3600 // 60 * 60 seconds": "",
+		"|\nlet a = 1 // 30-day limit\nlet b = 2 // 128-bit key":    "",
+		"|\nlet a = 1 // 64-bit\nlet b = 2 // 100/day for guests":   "",
+		"|\nlet a = 3600 // 60 * 60 for one hour":                   "",
 		">\nreturn a +\nb # why":                                    "",
 	} {
 		got := reviewed("procedures:\n p:\n  body: "+strings.ReplaceAll(text, "\n", "\n    "), nil)

@@ -194,25 +194,26 @@ var (
 	divisor  = regexp.MustCompile(`^//\s*\(?(\d+(\.\d+)?|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>#]|==|,\s*\w+\s*[=:])`)
 
 	// remark matches comments that only begin like a divisor: 19% VAT, 1) debit, 1-based, and a date.
-	remark     = regexp.MustCompile(`^// +(?:[\d.]+%(?:\W|$)|\d+\) *\pL|\d+-(?:based|indexed)\b|\d{4}-\d\d-\d\d)`)
+	remark     = regexp.MustCompile(`^// +(?:[\d.]+%(?:\W|$)|\d+\) *\pL|\d+-\pL+(?: |$)|\d{4}-\d\d-\d\d)`)
+	python     = regexp.MustCompile(`\bif\b.*\belse\b|\bfor\b.*\bin\b`)
 	secondWord = regexp.MustCompile(`^[^#'"]*?\w +(\pL+)`)
 )
 
 // isProse reports whether a comment can't be the rest of a statement.
 func isProse(comment string) bool {
 	m := secondWord.FindStringSubmatch(comment)
-	hasWords := m != nil && !continuesCode(m[1])
+	hasWords := m != nil && !continuesCode(m[1]) && !python.MatchString(comment)
 	return hasWords || remark.MatchString(comment)
 }
 
-// continuesCode reports whether a word can follow an expression, here or in Python.
+// continuesCode reports whether a word can follow an expression in a statement.
 func continuesCode(word string) bool {
 	for _, parts := range forms {
 		if slices.ContainsFunc(parts, func(p part) bool { return p.keyword == word }) {
 			return true
 		}
 	}
-	return slices.Contains([]string{"collect", "into", "if", "and", "or", "for"}, word)
+	return slices.Contains([]string{"collect", "into", "and", "or"}, word)
 }
 
 // tokenAt returns an empty token beyond the ends.
