@@ -70,7 +70,7 @@ func (e *Export) pauseOfCluster(ctx context.Context) (warnings []string) {
 	case client.HasCode(err, "not_found"), client.HasCode(err, "forbidden"): // an older server has no such pause, and only an admin may ask
 	case err != nil:
 		return []string{"it is unknown whether a restore has paused the cluster's schedules: " + err.Error()}
-	case restore.Status == api.Paused:
+	case restore.Status == api.Paused, restore.Status == api.Restoring:
 		return []string{"the cluster is paused since its restore, but the schedules run in another cluster that gets this schema"}
 	}
 	return nil

@@ -16,7 +16,7 @@ func (e *Exported) warnOfPauses(ctx context.Context, c *cluster) error {
 	if err != nil && !client.HasCode(err, "not_found") { // older nodes lack the route
 		return fmt.Errorf("reading whether the cluster is paused: %w", err)
 	}
-	if restore.Status == api.Paused {
+	if restore.Status == api.Paused || restore.Status == api.Restoring {
 		e.warnf("the cluster is paused since its restore, but its tasks, push, timers, mirrors and backups will run where these files create them")
 	}
 	for _, o := range c.objects.sorted() {
