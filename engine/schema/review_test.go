@@ -107,3 +107,22 @@ func TestNumbersMeanWhatTheyShow(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuoteWithinATextGetsItsSpelling(t *testing.T) {
+	const doubled = "a doubled quote ends the text and begins another; write it like "
+	for text, want := range map[string]string{
+		`'it''s'`:   doubled + `"it's" or 'it\'s'`,
+		`['it''s']`: doubled + `"it's" or 'it\'s'`,
+		`'a ''b'''`: doubled + `"it's" or 'it\'s'`,
+		`"a ""b"""`: doubled + `'a "b"' or "a \"b\""`,
+		`'it's'`:    `a quote within the text ends it; write it like "it's" or 'it\'s'`,
+
+		`['', '''it''s''', 'a'in b, "it''s", 'it\'s']`: "",
+	} {
+		for _, place := range []string{"procedures:\n p:\n  body: |\n   return ", "functions:\n f:\n  expr: |\n   "} {
+			if got := reviewed(place+text, nil); !strings.HasSuffix(got, want) || want == "" && got != "" {
+				t.Errorf("%q: got %s", place+text, got)
+			}
+		}
+	}
+}

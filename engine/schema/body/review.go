@@ -252,12 +252,31 @@ func misread(tokens []token, i int) finding {
 		return finding{twoMinuses, possible} // a program may write a--1
 	case t.text == "/" && next.text == "*":
 		return finding{"/* begins no comment here; write a comment with //", certain}
+	case t.isText() && next.isText() && next.gap == "" && next.text[0] == t.lastByte():
+		return finding{"a doubled quote ends the text and begins another; " + quoteSpelling(t), certain}
+	case t.isText() && next.kind == word && next.gap == "" && tokens[len(tokens)-1].kind == unclosed && !continuesCode(next.text):
+		return finding{"a quote within the text ends it; " + quoteSpelling(t), certain}
 	case t.seemsDivided():
 		return finding{noDivision, likely}
 	case t.kind == constant:
 		return misreadConstant(tokens[i:])
 	}
 	return finding{}
+}
+
+func (t token) lastByte() byte { return t.text[len(t.text)-1] }
+
+// isText reports whether a token is a text with both of its quotes.
+func (t token) isText() bool {
+	return t.kind == constant && (t.lastByte() == '\'' || t.lastByte() == '"')
+}
+
+// quoteSpelling shows how a text contains the quote that it stands in.
+func quoteSpelling(text token) string {
+	if text.lastByte() == '"' {
+		return `write it like 'a "b"' or "a \"b\""`
+	}
+	return `write it like "it's" or 'it\'s'`
 }
 
 func misreadConstant(tokens []token) finding {

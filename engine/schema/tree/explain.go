@@ -37,6 +37,9 @@ func explain(src []byte, p *Problem) *Problem {
 		_, early := decode(slices.Concat(lines[:last+1]...))
 		return early != nil && *early == *p
 	})
+	if broken := brokenBlock(lines, i); broken != nil {
+		return broken
+	}
 	if detail := causeInLine(string(lines[i])); detail != "" {
 		return &Problem{Line: i + 1, Detail: "not YAML: " + detail}
 	}

@@ -29,6 +29,39 @@ func (r *proofreader) doubtHash(y *yaml.Node, i int, at *Path) {
 	}
 }
 
+var (
+	// operation matches a comparison, a logical operator, a negated field or the call of a method.
+	operation = regexp.MustCompile(`[\w)\]] *(?:[=!<>]=|&&|\|\|) *[-\w(\[!]|[\w)\]] +[<>] +[-\w(]|\w in (?:\[|\w+\.\w)|^!\w+\.\w|\w\.\w+\(`)
+	// notOnlyCode matches two words in a row, or a key or an item of YAML.
+	notOnlyCode = regexp.MustCompile(`\w,? +\w|^- |^[^?{]*: `)
+)
+
+func looksLikeExpression(text string) bool {
+	text = quotedText.ReplaceAllString(text, "x")
+	return operation.MatchString(text) && !notOnlyCode.MatchString(strings.ReplaceAll(text, " in ", "=="))
+}
+
+// doubtCommentedExpression warns of an empty value at a position, if a comment has its expression.
+// An empty condition often means that there is none.
+func (r *proofreader) doubtCommentedExpression(y *yaml.Node, i int, at *Path) {
+	if y.Style&blockStyles != 0 {
+		i = r.until(i, blanks)
+	}
+	hash := r.afterSpaces(i)
+	if r.at(hash) == '\n' && hash < len(r.text) {
+		keyLine := r.starts[r.mark(i).Line-1]
+		nextLine := hash + 1
+		hash = r.afterSpaces(nextLine)
+		if hash-nextLine <= r.afterSpaces(keyLine)-keyLine {
+			return // the comment belongs to the next key
+		}
+	}
+	if r.at(hash) == '#' && looksLikeExpression(strings.TrimSpace(r.restOfLine(hash+1))) {
+		r.doubt(y, problemAt(r.mark(hash), at,
+			"# begins a comment of YAML, so this value is empty; remove the # to use the expression, or remove the key if you want none"))
+	}
+}
+
 // isListedValue reports whether a place has one of the plain values that a column allows.
 func isListedValue(at *Path) bool { return at != nil && at.up != nil && at.up.key == "one_of" }
 

@@ -49,6 +49,13 @@ func (p *page) until(i int, ends string) int {
 	return i
 }
 
+func (p *page) afterSpaces(i int) int {
+	for p.at(i) == ' ' || p.at(i) == '\t' {
+		i++
+	}
+	return i
+}
+
 func (p *page) restOfLine(i int) string {
 	i = min(i, len(p.text))
 	return string(p.text[i:p.until(i, "")])

@@ -110,6 +110,7 @@ func (r *proofreader) lostSetting(parent *yaml.Node, i int, at *Path) *Problem {
 func (r *proofreader) scalar(y *yaml.Node, begin int, at *Path) *Problem {
 	if y.Value == "" {
 		r.doubtHash(y, begin, at)
+		r.doubtCommentedExpression(y, begin, at)
 		return nil
 	}
 	lines, end := r.follow(y, begin)
@@ -238,10 +239,7 @@ var (
 
 // cutByComment finds a # that was meant as part of a value without quotes, which ends at end.
 func (r *proofreader) cutByComment(y *yaml.Node, end int, at *Path) *Problem {
-	hash := end
-	for r.at(hash) == ' ' || r.at(hash) == '\t' {
-		hash++
-	}
+	hash := r.afterSpaces(end)
 	if r.at(hash) != '#' {
 		return nil
 	}

@@ -53,6 +53,17 @@ var misreadings = []struct {
 	{"a: 1\nb: {c: #fff, d: 1}\ne: 1", 2, "'#fff'"},
 	{"a: 1\n// why\nb: 2", 2, "begins with #"},
 	{"a:\n  b:\n    c: 1\n    d: 1\n   e: 1\n  f: 1", 5, "did not find expected key"},
+	{"p:\n  body: |\n    a\n# note\n    b", 4, "this comment ends the block that begins in line 2; indent it"},
+	{"p:\n  body: |\n# note\n    b", 3, "this comment ends the block"},
+	{"p:\n  body: |- # why\n    a\n\n  # note\n# more\n    b\n    if c:\n      d", 5, "this comment ends the block"},
+	{"p:\n  body: |\n    a\n// note\n    b", 4, "this comment ends the block"},
+	{"- a: |\n    b\n  c: >\n    d\n# note\n    e", 5, "begins in line 3"},
+	{"run:\n- |\n  a\n# note\n  b", 4, "this comment ends the block"},
+	{"p:\n  body: |\n      a\n    b", 4, "indented less than line 3"},
+	{"p:\n  body: |\n      # note\n    b\n    if c:\n      d", 4, "indented less than line 3"},
+	{"p:\n  body: |\n    a\n  emit o\n    b", 4, "this line ends the block that begins in line 2; indent it"},
+	{"p:\n  body: |\n    a\n// note\nq: 1", 4, "begins with #"},
+	{"p:\n  body: |\n    a\n# note\n  when: !(a) && b", 5, `"!(a) && b"`},
 	{"a: 1\nb: J\xf6rg", 2, "Windows-1252"},
 }
 
@@ -160,6 +171,41 @@ func TestAValueThatACommentSwallowsIsADoubt(t *testing.T) {
 	} {
 		if doubts := Doubts([]byte(src)); len(doubts) != want || want > 0 && !strings.Contains(doubts[0], "'#fff'") {
 			t.Errorf("%q: got %q", src, doubts)
+		}
+	}
+}
+
+func TestAnExpressionThatIsOnlyACommentIsADoubt(t *testing.T) {
+	for _, value := range []string{
+		" # key == 'a'", " #key != 'a b c'", " # a && b\nb: 1", " # value.n > 5", " # key in ['a']", " # key.startsWith('a')",
+		" # !value.paid", "\n  # key == 'a'\nb: 1", " | # key == 'a'",
+	} {
+		doubts := Doubts([]byte("filter:" + value))
+		if len(doubts) != 1 || !strings.HasPrefix(doubts[0], "filter (line ") || !strings.Contains(doubts[0], "remove the #") {
+			t.Errorf("%q: got %q", value, doubts)
+		}
+	}
+	for _, value := range []string{
+		" # the tables\n  a: 1", " # a == b\n  a: 1", " # a == b\n  c == d", " a # b == c", " # none for now", " # must be > 0", " # ==== a ====",
+		" # none, because a == b is slow", " # a -> b", " # <name>", " # set in production", "\n# a == b\nb: 1", "\n  # - a > 0", "\n  # a: b > 0",
+	} {
+		if doubts := Doubts([]byte("filter:" + value)); len(doubts) > 0 {
+			t.Errorf("%q: got %q", value, doubts)
+		}
+	}
+}
+
+func TestAnAnchorIsToldFromText(t *testing.T) {
+	for src, want := range map[string]string{
+		"columns: &c\n  a: 1": "anchors (&c) are not supported; remove it, and write the value out wherever it is used",
+		"key: &c [id]":        "write the value out wherever it is used",
+		"type: &c 'int'":      "write the value out wherever it is used",
+		"- &c a: 1":           "write the value out wherever it is used, or put a text that begins with & in quotes",
+		"type: &c int":        "write the value out wherever it is used, or put a text that begins with & in quotes",
+		"a: &c":               "are not supported; put a text that begins with & in quotes",
+	} {
+		if _, ps := Parse([]byte(src), yamlLimits); len(ps) != 1 || !strings.HasSuffix(ps[0].Detail, want) {
+			t.Errorf("%q: got %v", src, ps)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 	case y.Kind == yaml.AliasNode:
 		return r.fail(Malformed, y, at, "aliases (*%s) are not taken; write the value out", y.Value)
 	case y.Anchor != "":
-		return r.fail(Malformed, y, at, "anchors (&%s) are not taken; put a value that begins with & in quotes", y.Anchor)
+		return r.fail(Malformed, y, at, "%s", anchorAdvice(y))
 	case y.Style&yaml.TaggedStyle != 0:
 		return r.fail(Malformed, y, at, "tags (%s) are not taken", y.Tag)
 	}
@@ -129,12 +129,32 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 	return n
 }
 
+// anchorAdvice tells a real anchor from a text that begins with &, as far as the node shows that.
+func anchorAdvice(y *yaml.Node) string {
+	const (
+		writeOut = "remove it, and write the value out wherever it is used"
+		quote    = "put a text that begins with & in quotes"
+	)
+	refusal := fmt.Sprintf("anchors (&%s) are not supported; ", y.Anchor)
+	switch {
+	case y.Kind != yaml.ScalarNode || y.Style != 0:
+		return refusal + writeOut
+	case y.Value == "":
+		return refusal + quote
+	}
+	return refusal + writeOut + ", or " + quote
+}
+
 func (r *yamlReader) mapping(n *Node, y *yaml.Node, at *Path, depth int) {
 	n.Kind = Map
 	first := make(map[string]int, len(y.Content)/2)
 	for i := 0; i+1 < len(y.Content); i += 2 {
 		k, v := y.Content[i], y.Content[i+1]
-		if k.Kind != yaml.ScalarNode || k.Anchor != "" || k.Style&yaml.TaggedStyle != 0 {
+		if k.Anchor != "" {
+			r.fail(Malformed, k, at, "%s", anchorAdvice(k))
+			continue
+		}
+		if k.Kind != yaml.ScalarNode || k.Style&yaml.TaggedStyle != 0 {
 			r.fail(Malformed, k, at, "a key must be plain text")
 			continue
 		}
