@@ -128,10 +128,6 @@ func (e *consumerEditor) store(ctx context.Context, cfg client.ConsumerConfig) (
 
 func (p *Plan) consumer(_ context.Context, c *Change) error {
 	group, topic, name := c.consumer()
-	warnings, err := p.checkConsumer(c.is)
-	if err != nil {
-		return err
-	}
 	cfg := c.is.consumerConfig()
 	stored := ""
 	if c.was != nil {
@@ -140,6 +136,10 @@ func (p *Plan) consumer(_ context.Context, c *Change) error {
 	review := body.ReviewFilter(cfg.Filter, stored)
 	if !review.Mistakes.None() {
 		return c.is.wrong("/filter", "%s", review.Mistakes.List()[0].Detail)
+	}
+	warnings, err := p.checkConsumer(c.is)
+	if err != nil {
+		return err
 	}
 	c.warn(append(warnings, review.Warnings()...)...)
 	editor := &consumerEditor{Consumer: p.cluster.cl.Topic(group, topic).Consumer(name), group: group, known: c.was, file: c.is}
