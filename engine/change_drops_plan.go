@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/engine/keyspace"
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -12,13 +13,25 @@ import (
 // Whoever applies an earlier file to undo a drop expects the data back, but gets an empty namesake.
 // The data is gone a day later, so a plan must say that while a restore is still possible.
 
+// dropAdvisor words what a change means for the kept drops, and how to get them back.
+type dropAdvisor struct {
+	drops
+	view     *View
+	switched map[uint32]*program.Compiled // the present schema by language, built on demand; nil if it doesn't compile
+}
+
+func (v *View) newDropAdvisor() (*dropAdvisor, error) {
+	ds, err := loadDrops(v.reader)
+	return &dropAdvisor{drops: ds, view: v, switched: map[uint32]*program.Compiled{}}, err
+}
+
 // planKeptDrops names the drops that get a namesake, and those that can't be restored any more.
 func (v *View) planKeptDrops(to *Rehearsal, stop <-chan struct{}) error {
-	ds, err := loadDrops(v.reader)
+	a, err := v.newDropAdvisor()
 	if err != nil {
 		return err
 	}
-	for _, d := range ds.list {
+	for _, d := range a.list {
 		if stopped(stop) {
 			return ErrStopped
 		}
@@ -29,21 +42,9 @@ func (v *View) planKeptDrops(to *Rehearsal, stop <-chan struct{}) error {
 		if !some {
 			continue
 		}
-		place, effect := d.namesake(v.compiled, to.Next), ""
-		suitsNow, suitsNext := v.compiled.Suits(&d.Dropped), to.Next.Suits(&d.Dropped)
-		switch {
-		case place != "" && suitsNow:
-			effect = "it is new, and lacks the data that was dropped at revision %d; to get that back, run %q before this change, or with --as NAME after it"
-		case place != "" && suitsNext:
-			effect = "it is new, and lacks the data that was dropped at revision %d; to get that back, run %q with --as NAME after this change"
-		case suitsNow && !suitsNext:
-			place = d.place(v.compiled)
-			effect = "its drop at revision %d can't be undone with the new functions, time zones or language; if you need the data, run %q before this change"
-		default:
-			continue
+		if place, effect := a.effect(d, to.Next); effect != "" {
+			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: place, Detail: place + ": " + effect})
 		}
-		detail := place + ": " + fmt.Sprintf(effect, d.revision, ds.restoreCommand(d, v.compiled))
-		to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: place, Detail: detail})
 	}
 	return nil
 }
@@ -51,29 +52,112 @@ func (v *View) planKeptDrops(to *Rehearsal, stop <-chan struct{}) error {
 // hintAtDrops adds the restore to the problems of a new column that is kept as a drop. Their own advice,
 // such as a default, would leave its values behind.
 func (v *View) hintAtDrops(problems []schema.Problem) error {
-	ds, err := loadDrops(v.reader)
+	a, err := v.newDropAdvisor()
 	if err != nil {
 		return err
 	}
 	for i := range problems {
-		for _, d := range slices.Backward(ds.list) {
-			if d.place(v.compiled) == problems[i].Pointer && d.isMissingColumn(v.compiled) && v.compiled.Suits(&d.Dropped) {
-				problems[i].Detail += fmt.Sprintf("; to get the dropped column back with its values, first run %q", ds.restoreCommand(d, v.compiled))
-				break
+		for _, d := range slices.Backward(a.list) {
+			if d.place(v.compiled) != problems[i].Pointer || d.Column == "" {
+				continue
 			}
+			if d.nameIsTaken(v.compiled) || v.compiled.TableByID(d.Table.ID) == nil || d.WasComputed() {
+				continue
+			}
+			problems[i].Detail += "; to get the dropped column back with its values, " + a.restoreFirst(d, false)
+			break
 		}
 	}
 	return nil
 }
 
-// isMissingColumn reports whether the drop is a column of a present table that has none of that name.
-func (d *drop) isMissingColumn(present *program.Compiled) bool {
-	t := present.TableByID(d.Table.ID)
+// effect says what next means for a drop, and where. It is empty if nothing changes.
+func (a *dropAdvisor) effect(d *drop, next *program.Compiled) (place, effect string) {
+	present := a.view.compiled
+	n := a.namesake(d, next)
+	if n.place == "" {
+		if !present.Suits(&d.Dropped) || next.Suits(&d.Dropped) {
+			return "", ""
+		}
+		const stranded = "its drop at revision %d can't be undone with the new functions, time zones or language; if you need the data, %s"
+		return d.place(present), fmt.Sprintf(stranded, d.revision, a.restoreFirst(d, false))
+	}
+	if d.WasComputed() { // it is never restored, so it doesn't need its name
+		if !n.isNew || n.computed {
+			return "", ""
+		}
+		const uncomputed = "it is new, and lacks the computed values that were dropped at revision %d; to get those back, declare it as computed again"
+		return n.place, fmt.Sprintf(uncomputed, d.revision)
+	}
+	effect = "it takes the name of the drop at revision %d, and lacks its data; to get that back, %s"
+	if n.isNew {
+		effect = "it is new, and lacks the data that was dropped at revision %d; to get that back, %s"
+	}
+	return n.place, fmt.Sprintf(effect, d.revision, a.remedy(d, n, next))
+}
+
+// remedy says how to restore a drop that gets a namesake in next.
+func (a *dropAdvisor) remedy(d *drop, n namesake, next *program.Compiled) string {
+	// A restored drop becomes the namesake if that is new. Any other namesake needs the name for itself.
+	before := a.restoreFirst(d, !n.isNew)
+	after := fmt.Sprintf("run %q after this change", a.restoreCommand(d, next, true))
+	switch {
+	case !next.Suits(&d.Dropped):
+		return before
+	case n.isNew && a.view.compiled.Suits(&d.Dropped):
+		return before + ", or " + after
+	}
+	return after
+}
+
+// restoreFirst says how to restore a drop before the change, with the steps that the present schema needs for that.
+func (a *dropAdvisor) restoreFirst(d *drop, otherName bool) string {
+	present := a.view.compiled
+	run := fmt.Sprintf("run %q before this change", a.restoreCommand(d, present, otherName || d.nameIsTaken(present)))
+	if d.Column != "" && present.TableByID(d.Table.ID) == nil {
+		run = "restore its table and " + run
+	}
+	if present.Suits(&d.Dropped) {
+		return run
+	}
+	for _, language := range []uint32{lang.UpkeepVersion, lang.TenantsVersion} { // they differ in fold
+		if other := a.presentIn(language); other != nil && other.Suits(&d.Dropped) {
+			const switchFirst = `first apply the present schema with "lockstep schema apply GROUP FILE --language %d", then %s, and then return to language %d`
+			return fmt.Sprintf(switchFirst, language, run, present.Language)
+		}
+	}
+	return "first apply a schema with the functions, time zones and language that it had, then " + run
+}
+
+// presentIn returns the present schema in a language, or nil if the group can't switch to that.
+func (a *dropAdvisor) presentIn(language uint32) *program.Compiled {
+	if c, known := a.switched[language]; known {
+		return c
+	}
+	a.switched[language] = nil
+	v := a.view
+	env, err := v.compiled.Env().At(language)
+	if err != nil {
+		return nil
+	}
+	tx := lang.Tx{Revision: int64(v.pos.Revision) + 1, Now: v.now()}
+	if c, _, problems := buildSwitch(v.compiled, env, &tx, v.pos.Format); problems == nil {
+		a.switched[language] = c
+	}
+	return a.switched[language]
+}
+
+// nameIsTaken reports whether a schema uses the drop's name, even as an old one.
+func (d *drop) nameIsTaken(c *program.Compiled) bool {
+	if d.Column == "" {
+		return c.Table(d.Table.Name) != nil
+	}
+	t := c.TableByID(d.Table.ID)
 	if t == nil {
 		return false
 	}
 	_, taken := t.Column(d.Column)
-	return !taken
+	return taken
 }
 
 // place returns where the present document would declare the drop.
@@ -88,35 +172,55 @@ func (d *drop) place(present *program.Compiled) string {
 	return "tables." + table + ".columns." + d.Column
 }
 
-// namesake returns the place of the table or column that next creates under the drop's name, or "".
-// Renamed and restored ones have earlier numbers.
-func (d *drop) namesake(present, next *program.Compiled) string {
-	if d.Column == "" {
-		if t := next.Table(d.Table.Name); t != nil && t.ID >= present.Layout.NextTable {
-			return "tables." + t.Name
-		}
-		return ""
-	}
-	t := next.TableByID(d.Table.ID)
-	if t == nil || !d.isMissingColumn(present) {
-		return ""
-	}
-	at, ok := t.Column(d.Column)
-	if !ok {
-		return ""
-	}
-	col := &t.Columns[at]
-	if col.ID < present.NextColumn(t.ID) || col.Computed != nil {
-		return ""
-	}
-	return "tables." + t.Name + ".columns." + col.Name
+// namesake is a table or column to which a change gives the name of a drop.
+type namesake struct {
+	place    string // empty if there is none
+	isNew    bool   // otherwise it is renamed, or restored under this name
+	computed bool
 }
 
-func (ds *drops) restoreCommand(d *drop, present *program.Compiled) string {
-	name := ds.name(d, present)
+func (a *dropAdvisor) namesake(d *drop, next *program.Compiled) namesake {
+	present := a.view.compiled
+	if !d.nameIsTaken(next) {
+		return namesake{}
+	}
+	var n namesake
+	var holds func(other *drop) bool // whether the namesake is that drop, restored
+	if d.Column == "" {
+		t := next.Table(d.Table.Name)
+		n = namesake{place: "tables." + t.Name, isNew: t.ID >= present.Layout.NextTable}
+		holds = func(other *drop) bool { return other.Table.ID == t.ID }
+	} else {
+		was, t := present.TableByID(d.Table.ID), next.TableByID(d.Table.ID)
+		if was == nil {
+			return namesake{} // the table is restored with the columns that it had
+		}
+		at, _ := t.Column(d.Column)
+		col := &t.Columns[at]
+		_, continues := was.Predecessor(col) // a converted column has a new number too
+		n = namesake{place: "tables." + t.Name + ".columns." + col.Name, computed: col.Computed != nil}
+		n.isNew = !continues && col.ID >= present.NextColumn(t.ID)
+		holds = func(other *drop) bool { return other.Table.ID == t.ID && other.Table.Columns[0].ID == col.ID }
+	}
+	// Whoever restores one of the drops with this name has chosen among them.
+	chosen := slices.ContainsFunc(a.list, func(other *drop) bool {
+		return other.Column == d.Column && holds(other) && a.name(other, present) == a.name(d, present)
+	})
+	if chosen || !n.isNew && d.nameIsTaken(present) {
+		return namesake{}
+	}
+	return n
+}
+
+// restoreCommand returns the command that restores a drop while the group has the schema c.
+func (ds *drops) restoreCommand(d *drop, c *program.Compiled, otherName bool) string {
+	name := ds.name(d, c)
 	command := "lockstep schema restore GROUP " + name
-	if slices.ContainsFunc(ds.list, func(other *drop) bool { return other != d && ds.name(other, present) == name }) {
+	if slices.ContainsFunc(ds.list, func(other *drop) bool { return other != d && ds.name(other, c) == name }) {
 		command += fmt.Sprintf(" --revision %d", d.revision)
+	}
+	if otherName {
+		command += " --as NAME"
 	}
 	return command
 }

@@ -149,3 +149,9 @@ func (s *Schema) Suits(d *Dropped) bool {
 	d.dropReferences(definition)
 	return s.fitUses(d, definition) == nil
 }
+
+// WasComputed reports whether the drop is a computed column.
+func (d *Dropped) WasComputed() bool {
+	definition, _ := tree.Parse([]byte(d.definition), DocumentLimits())
+	return d.Column != "" && member(definition, "computed") != nil
+}
