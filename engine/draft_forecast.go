@@ -53,6 +53,7 @@ func (d *Draft) Another() *Draft { return d.baseAhead().Draft(d.DraftOptions) }
 func (d *Draft) baseAhead() *View {
 	v := d.base.Clone()
 	v.pos.Revision += revisionsAhead
+	v.pos.NowMillis = max(v.pos.NowMillis, d.TimeMillis) // a row that expires 'now' is gone for the next batch
 	return v
 }
 

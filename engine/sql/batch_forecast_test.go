@@ -129,3 +129,37 @@ func TestUsesNow(t *testing.T) {
 		}
 	}
 }
+
+func TestARunThatExpiresRowsChangesWhatItReads(t *testing.T) {
+	const (
+		follows = " where exists (select 1 from e o where o.id = e.id - 1)"
+		refused = "the run changes what the statement reads"
+	)
+	for _, c := range []struct{ statement, answer, left string }{
+		{"update e set x = '1970-01-01'" + follows, refused, "[12,12,12]"},
+		{"update e set x = datetime('now')" + follows, refused, "[12,12,12]"},
+		{"update e set x = '1970-01-01' from e o where o.id = e.id - 1", refused, "[12,12,12]"},
+		{"update kids set parent = null where (select count(*) from kids) > 10", refused, "[12,12,12]"},
+		{"delete from parents where exists (select 1 from kids where kids.id = parents.id - 1)", refused, "[12,12,12]"},
+		{"update e set x = '2999-01-01'" + follows, `"called":11`, "[12,12,12]"},
+		{"update e set x = '1970-01-01' where exists (select 1 from e o where o.id = e.id + 1)", `"called":11`, "[1,12,12]"},
+	} {
+		g := newGroup(t, `# ordered
+tables:
+  e: {key: [id], expires: x, columns: {id: {type: int}, x: {type: timestamp, optional: true}}}
+  parents: {key: [id], columns: {id: {type: int}}}
+  kids:
+    key: [id]
+    expires: x
+    columns:
+      id: {type: int}
+      parent: {type: int, optional: true, references: parents, on_delete: set_null}
+      x: {type: timestamp, computed: "has(row.parent) ? timestamp('2999-01-01T00:00:00Z') : timestamp('1970-01-01T00:00:00Z')"}`)
+		g.insertSeries("e (id)", "value", 12)
+		g.insertSeries("parents", "value", 12)
+		g.insertSeries("kids (id, parent)", "value, value", 12)
+		g.nowMillis += 5000 // the node's clock is ahead of the last entry
+		g.wantIn(c.statement+": "+g.batches(c.statement+` with {"run": 1, "rows": 3}`), c.answer)
+		g.wantIn(g.answer("sql", "select count(*), (select count(*) from parents), (select count(*) from kids) from e"), c.left)
+	}
+}

@@ -144,6 +144,9 @@ func usedColumns(tree ast.Node, t *schema.Table) (columns []int) {
 			columns = append(columns, i)
 		}
 	}
+	if t.Expiry != nil { // it decides whether a row is there at all
+		columns = append(columns, t.Expiry.Columns...)
+	}
 	if named[essence(schema.RevisionField)] {
 		columns = append(columns, t.RevisionIndex())
 	}
