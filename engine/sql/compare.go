@@ -339,9 +339,6 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 	for _, o := range list {
 		_, literal := o.node.(*ast.Literal)
 		_, param := o.node.(*ast.BindParam)
-		if _, sum := o.node.(*ast.BinaryExpr); sum && all.has(fromDay) && dayOrSecond.MatchString(a.quote(o.node)) {
-			a.fail(invalid("%s is a subtraction: write a date in quotes", a.quote(o.node)))
-		}
 		c.smallNumber = typed.has(anyGiven) && !o.has(fromEpoch)
 		c.rounded = o.has(fromJSON | fromList | fromLongLiteral)
 		c.noYear = o.has(fromYear)

@@ -63,3 +63,42 @@ func TestSpellingsOfOtherDatabasesGetOurs(t *testing.T) {
 		}
 	}
 }
+
+func TestADateNeedsQuotes(t *testing.T) {
+	g := newGroup(t, "tables: {t: {key: [id], columns: {id: {type: int}, ts: {type: timestamp}, s: {type: string}}}}")
+	for _, text := range []string{
+		"delete from t where ts > 2026-01-02",
+		"delete from t where s > 2026-1-2",
+		"delete from t where date(ts) between 2026/01/02 and '2027-01-01'",
+		"update t set s = 2026-01-02",
+		"insert into t (id, ts, s) values (1, '2026-01-02', 2026-01-02)",
+	} {
+		g.wantIn(g.oneBatch(text, ""), "write a date in quotes", "spaces")
+	}
+	g.wantIn(g.answer("sql", "select id from t where ts > 2026-01-02"), "column 29: 2026-01-02 is a calculation")
+	g.wantIn(g.answer("sql", `select 2026 - 01 - 02, 12026-01-02, 2026-01-023, 2026-01-02.5, 1000-5-2, '2026-01-02' as "2026-01-02" -- 2026-01-02`),
+		`[2023,12023,2002,2022.5,993,"2026-01-02"]`)
+}
+
+func TestAndDoesNotSeparateAssignments(t *testing.T) {
+	g := newGroup(t, "tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int}, m: {type: int}, ok: {type: bool}}}}")
+	const upsert = "insert into t (id, n, m, ok) values (1, 1, 1, false) on conflict (id) do update set %s"
+	for set, refused := range map[string]bool{
+		"n = 5 and m = 7":                             true,
+		`ok = true, n=5 AND t."m"=-7`:                 true,
+		"n = 5 and m = 7 and 1":                       true,
+		"n = 5 and ok = m is null or ok":              true,
+		"n = (5 and m = 7)":                           false,
+		"n = 5 and (m = 7)":                           false,
+		"n = n and m":                                 false,
+		"n = case when n and m = 7 then 1 else 2 end": false,
+		"ok = n = 5 and m = 7":                        false,
+	} {
+		for _, form := range []string{"update t set %s where id = 1", upsert} {
+			_, err := g.evaluate(bodyOf(fmt.Sprintf(form, set), ""), false)
+			if (err != nil) != refused || refused && !strings.Contains(err.Error(), "comma") {
+				t.Errorf(form+": got %v", set, err)
+			}
+		}
+	}
+}
