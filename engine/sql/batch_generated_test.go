@@ -20,10 +20,11 @@ const (
 type estate struct {
 	*author
 	schema, load string
+	expiring     bool // the rows of the last table expire when n grows, so nothing may refer to it
 }
 
-func newEstate(a *author) *estate {
-	s := &estate{author: a, schema: "# ordered\ntables:\n"}
+func newEstate(a *author, expiring bool) *estate {
+	s := &estate{author: a, expiring: expiring, schema: "# ordered\ntables:\n"}
 	var deletes, inserts, links []string
 	for table := range estateTables {
 		s.addTable(table)
@@ -43,8 +44,12 @@ func newEstate(a *author) *estate {
 }
 
 func (s *estate) addTable(table int) {
+	targets := estateTables
+	if s.expiring {
+		targets--
+	}
 	target := func() string {
-		return fmt.Sprintf("t%d, on_delete: %s", s.IntN(estateTables), s.pick("cascade", "cascade", "set_null", "set_null", "set_null", "restrict"))
+		return fmt.Sprintf("t%d, on_delete: %s", s.IntN(targets), s.pick("cascade", "cascade", "set_null", "set_null", "set_null", "restrict"))
 	}
 	s.schema += fmt.Sprintf(`  t%d:
     key: [id]
@@ -56,11 +61,15 @@ func (s *estate) addTable(table int) {
       a: {type: int, optional: true, references: %s}
       b: {type: int, optional: true%s}
       c: {type: bool, computed: %q}
+      ends: {type: timestamp, computed: "row.n > 3 ? timestamp('1970-01-01T00:00:00Z') : timestamp('2999-01-01T00:00:00Z')"}
     indexes: {by_place: {columns: [place], unique: %s}}
     checks: [%s]
 `, table, target(), s.pick("", ", references: "+target()), s.pick("row.a == null", "has(row.a) == has(row.b)", "row.n > 1"), s.pick("true", "false"),
 		s.pick("", `{expr: "!row.bound || has(row.a)", code: loose}`,
 			`{expr: "!row.bound || has(row.a) || has(row.b)", code: loose}`, "{expr: row.n < 9, code: big}"))
+	if table == targets {
+		s.schema += "    expires: ends\n"
+	}
 	if s.IntN(6) == 0 {
 		s.schema += "    references: {shared: {columns: [a], table: " + target() + "}}\n"
 	}
@@ -91,6 +100,10 @@ func (s *estate) condition() string {
 
 func (s *estate) statement() string {
 	where := " where " + s.pick(s.condition(), s.condition(), s.condition()+s.pick(" and ", " or ")+s.condition())
+	if s.expiring && s.IntN(2) == 0 { // chance alone rarely expires a row that a later one reads
+		where = strings.NewReplacer("t0", "t2", "t1", "t2", "OWN", "t2").Replace(where)
+		return "update t2 set n = n + 2" + where
+	}
 	text := "delete from OWN" + where
 	if s.IntN(3) == 0 {
 		text = "update OWN set " + s.fill(s.pick("n = n + 1"+where, "LINK = null"+where, "place = place - 1"+where, "place = place - 1 where place between 0 and 3",
@@ -151,7 +164,7 @@ func TestARunDoesWhatOneTransactionWould(t *testing.T) {
 	var equal, refused, needless, aborted int
 	for seed := *writeSeed; seed < *writeSeed+*runSeeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			s := newEstate(&author{Rand: rand.New(rand.NewPCG(seed, 9))})
+			s := newEstate(&author{Rand: rand.New(rand.NewPCG(seed, 9))}, seed%3 == 0)
 			g := newGroup(t, s.schema)
 			for number := range 8 {
 				text := fmt.Sprintf("%s and %d >= 0", s.statement(), number) // each has its own run
