@@ -99,3 +99,16 @@ func beginsLikeAssignment(e ast.Expr) bool {
 		return isFirst && b.Op == ast.OpEq && columnIn(b.X) != ""
 	})
 }
+
+// beginsWithConstant reports whether the first operand of some ANDs is a literal, as in "true and m = 7".
+func beginsWithConstant(e ast.Expr) bool {
+	switch e := e.(type) {
+	case *ast.BinaryExpr:
+		return e.Op == ast.OpAnd && beginsWithConstant(e.X)
+	case *ast.Literal:
+		return true
+	case *ast.Ident:
+		return strings.EqualFold(e.Raw, "true") || strings.EqualFold(e.Raw, "false")
+	}
+	return false
+}

@@ -92,6 +92,9 @@ func TestAndDoesNotSeparateAssignments(t *testing.T) {
 		"n = 5 and (m = 7)":                           false,
 		"n = n and m":                                 false,
 		"n = case when n and m = 7 then 1 else 2 end": false,
+		"ok = true and m = 7":                         true,
+		"ok = 1 and m = 7 and n = 1":                  true,
+		"ok = ok and m = 7":                           false,
 		"ok = n = 5 and m = 7":                        false,
 	} {
 		for _, form := range []string{"update t set %s where id = 1", upsert} {

@@ -336,7 +336,8 @@ func (w *writer) assign(d *deriver, set []*ast.SetPair) (values []ast.Expr, err 
 			if err != nil {
 				return nil, err
 			}
-			if lost := assignmentAfterAnd(pair.Value); lost != nil && kindOf(w.table, to.column) != lang.KBool {
+			mayBeCondition := kindOf(w.table, to.column) == lang.KBool && !beginsWithConstant(pair.Value)
+			if lost := assignmentAfterAnd(pair.Value); lost != nil && !mayBeCondition {
 				return nil, w.invalidAt(lost, "AND makes this a part of the value of %s: separate assignments with a comma, or put the whole value in parentheses",
 					w.table.Columns[to.column].Name)
 			}
