@@ -40,6 +40,9 @@ func (t *featureTrial) check(ctx context.Context, clocksJumped bool) (check.Resu
 	if clocksJumped {
 		t.sent.log.Lease = 0
 	}
+	if err := t.settleLanguage(ctx); err != nil {
+		return nil, err
+	}
 	relayed := t.checkRelay(ctx)
 	s, err := t.read(ctx)
 	if err != nil {
@@ -137,7 +140,7 @@ func (w *featureWork) check(s *featureState) check.Results {
 		checks = append(checks, checkLots(s.rows["lots"], w.stocked, w.conversions))
 	}
 	if w.rewrites > 0 {
-		checks = append(checks, checkWords(s.rows["words"], w.rewrites))
+		checks = append(checks, checkWords(s.rows["words"], w.rewrites, w.switches))
 	}
 	return append(slices.Concat(checks, checkBills(s.rows, w.billed)),
 		handled.Result("topic_handled_once", "%d messages, each acknowledged in a transaction", sent),

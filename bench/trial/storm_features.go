@@ -110,6 +110,7 @@ type featureWork struct {
 	handled, billed       int
 	imported, conversions int
 	stocked, rewrites     int
+	switches              int          // of the language
 	discarded             []featureRow // the numbers of dead messages
 	nextDead              uint64       // the first offset that was not listed
 }
@@ -318,10 +319,8 @@ func (t *featureTrial) load(ctx context.Context, cl *client.Client) error {
 // The condition keeps a late attempt from undoing a later one.
 func (t *featureTrial) convert(ctx context.Context, cl *client.Client) error {
 	if t.hasWords && t.sent.conversions%2 == 1 {
-		for _, language := range []uint32{composingLanguage - 1, composingLanguage} {
-			if err := t.switchLanguage(ctx, cl, language); err != nil {
-				return fmt.Errorf("switching to language %d: %w", language, err)
-			}
+		if err := t.switchBackAndForth(ctx, cl); err != nil {
+			return err
 		}
 	}
 	t.sent.conversions++

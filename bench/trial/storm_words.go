@@ -7,6 +7,8 @@ import (
 	"net/http"
 
 	"lockstep/bench/check"
+	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/client"
 )
 
@@ -50,6 +52,31 @@ func (t *featureTrial) rewrite(ctx context.Context, cl *client.Client) error {
 	})
 }
 
+// switchBackAndForth leaves out a switch that is refused because the node of a copy is away.
+func (t *featureTrial) switchBackAndForth(ctx context.Context, cl *client.Client) error {
+	for _, language := range []uint32{composingLanguage - 1, composingLanguage} {
+		err := t.switchLanguage(ctx, cl, language)
+		if client.HasCode(err, "invalid") {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("switching to language %d: %w", language, err)
+		}
+		t.sent.switches++
+	}
+	return nil
+}
+
+// settleLanguage makes the last switch, if a fault has kept the group in the former language.
+func (t *featureTrial) settleLanguage(ctx context.Context) error {
+	if !t.hasWords {
+		return nil
+	}
+	return harness.Await(ctx, cluster.Patience, t.group+" has its last language", func(ctx context.Context) error {
+		return t.switchLanguage(ctx, t.cluster.Client(), composingLanguage)
+	})
+}
+
 // switchLanguage makes the group compute the words' text again. Like a conversion, it has a condition.
 func (t *featureTrial) switchLanguage(ctx context.Context, cl *client.Client, language uint32) error {
 	return persist(ctx, 0, func() error {
@@ -65,16 +92,17 @@ func (t *featureTrial) switchLanguage(ctx context.Context, cl *client.Client, la
 	})
 }
 
-// againIfOvertaken repeats a change of the schema if an earlier attempt has ended meanwhile.
+// againIfOvertaken repeats a change of the schema if an earlier attempt has ended meanwhile, or still runs.
 func againIfOvertaken(err error) error {
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusPreconditionFailed {
+	p, refused := errors.AsType[*client.Problem](err)
+	if refused && (p.Status == http.StatusPreconditionFailed || p.Code == "change_in_progress") {
 		return fmt.Errorf("%w: %v", errAgain, err)
 	}
 	return err
 }
 
 // checkWords checks that each run has changed each row once, and that no text is left from the former language.
-func checkWords(rows []featureRow, rewrites int) check.Result {
+func checkWords(rows []featureRow, rewrites, switches int) check.Result {
 	describe := func(r featureRow) string {
 		return fmt.Sprintf("word %d with the text %+q after %d runs", r.N, r.Text, r.Calls)
 	}
@@ -83,5 +111,5 @@ func checkWords(rows []featureRow, rewrites int) check.Result {
 		want = append(want, describe(featureRow{N: n, Text: fmt.Sprint(composedWord, rewrites), Calls: rewrites}))
 	}
 	f := sameRows(rows, want, describe)
-	return f.Result("words_rewritten_once", "%d runs in batches, beside switches of the language", rewrites)
+	return f.Result("words_rewritten_once", "%d runs in batches, beside %d switches of the language", rewrites, switches)
 }
