@@ -248,8 +248,12 @@ func TestSlowAConfigReaderLearnsNothingOfHiddenValues(t *testing.T) {
 	server, admin := securedNode(t, jobsSchema)
 	hook := startServer(t, func(http.ResponseWriter, *http.Request) {})
 	folder := func(variable, pin string) string {
+		path := "?pin=" + pin
+		if pin == "(hidden)" {
+			path = pin
+		}
 		return configFolder(t, t.TempDir(), "tasks/t.yaml", fmt.Sprintf("{group: bank, run: [idle], env: {%s: '%s'}}", variable, pin),
-			"groups/bank/consumers/jobs/c.yaml", fmt.Sprintf("push: {url: '%s/?pin=%s', headers: {X-Pin: '%[2]s'}}", hook.URL, pin))
+			"groups/bank/consumers/jobs/c.yaml", fmt.Sprintf("push: {url: '%s/%s', headers: {X-Pin: '%s'}}", hook.URL, path, pin))
 	}
 	token := strings.TrimSpace(must(t, append([]string{"token", "create", "ci", "--role", "config-reader"}, admin...)...))
 	reader := []string{"--server", server, "--token", token}
