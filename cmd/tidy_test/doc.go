@@ -3,7 +3,8 @@
 //
 // layers_test.go lists the packages from the top layer down, and the packages that may import a
 // library. source_test.go has the rules for single Go files, links_test.go those for documents and
-// for comments that name one. If a test fails for a new package, add the package to the lists.
+// for comments that name one. A new package needs a line in the layers, and released_test.go
+// requires it to be internal.
 //
 // The tests read only the module's files, and need only the go command.
 package tidy

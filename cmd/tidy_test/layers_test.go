@@ -60,6 +60,7 @@ var layers = []string{
 	"txlog/child",
 	"router/node/internal/accidents",
 	"router/node/internal/worlds",
+	"router/node/internal/planted",
 	"router/node", // the composition root
 	"router/node/internal/shipping",
 	"router/node/nodetest",

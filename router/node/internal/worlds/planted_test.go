@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router/testkit/planted"
+	"lockstep/router/node/internal/planted"
 )
 
 var plantedRuns = flag.Bool("planted", false, "build the test with planted bugs, and expect it to find each")
