@@ -208,7 +208,6 @@ func (k *Keeper) order(ctx context.Context, f datadir.Failover, o *order) error 
 		return err
 	}
 	loglimit.Exempt(k.Self.Log).Warn("an operator orders a failover", "site", f.Site, "era", f.Era, "by", o.By)
-	k.wakeUp()
 	return nil
 }
 

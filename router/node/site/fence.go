@@ -87,6 +87,8 @@ func (k *Keeper) Run() {
 	}
 }
 
+// wakeUp ends Run's pause. Call it only where something has changed. Run sends messages to this node too,
+// so if each message woke it, a step that fails would be repeated without a pause.
 func (k *Keeper) wakeUp() {
 	select {
 	case k.wake <- struct{}{}:
@@ -191,9 +193,13 @@ func (k *Keeper) confirm() {
 
 func (k *Keeper) open() {
 	k.mu.Lock()
+	wasConfirmed := k.fence.confirmed
 	k.fence.confirmed = true
 	k.mu.Unlock()
 	k.update()
+	if !wasConfirmed {
+		k.wakeUp()
+	}
 }
 
 // answering returns those nodes that were heard recently.

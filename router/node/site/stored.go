@@ -76,6 +76,7 @@ func (k *Keeper) write(s stored) error {
 	}
 	k.mu.Unlock()
 	k.update()
+	k.wakeUp()
 	return nil
 }
 
@@ -89,6 +90,9 @@ func (k *Keeper) promise(p promise) error {
 	k.mu.Unlock()
 	if p.Era <= heard.Era || p.Era <= next.Promise.Era && p != next.Promise {
 		return errOvertaken
+	}
+	if p == next.Promise {
+		return nil
 	}
 	next.Promise = p
 	return k.write(next)
@@ -144,7 +148,6 @@ func (k *Keeper) AnswerSite(_ context.Context, from uint64, raw []byte) ([]byte,
 	if err := json.Unmarshal(raw, &m); err != nil {
 		return nil, fmt.Errorf("read a message about a failover: %w", err)
 	}
-	defer k.wakeUp()
 	if m.Promise.Era > 0 {
 		return nil, k.promise(m.Promise)
 	}
