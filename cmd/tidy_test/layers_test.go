@@ -64,6 +64,7 @@ var layers = []string{
 	"router/node", // the composition root
 	"router/node/internal/shipping",
 	"router/node/nodetest",
+	"router/node/internal/simkit",
 	"router/node/internal/selfcheck",
 	"router/node/repair",
 	"router/node/site",

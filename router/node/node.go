@@ -63,6 +63,9 @@ func startWith(ctx context.Context, cfg Config, subjects func(*Node) subject.Lis
 	if err := Validate(&cfg); err != nil {
 		return nil, err
 	}
+	if cfg.Sockets == nil {
+		cfg.Sockets = peer.TCP{}
+	}
 	o := &cfg.Overrides
 	o.VoterPatience = cmp.Or(o.VoterPatience, voterPatience)
 	o.NewestFormat = cmp.Or(o.NewestFormat, engine.NewestFormat)

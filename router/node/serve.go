@@ -40,7 +40,7 @@ import (
 func (n *Node) listen() (err error) {
 	cfg := &n.self.Config
 	at := cfg.HTTPListener()
-	if n.http, err = net.Listen("tcp", at.Addr); err != nil {
+	if n.http, err = cfg.Sockets.Listen(at.Addr); err != nil {
 		return fmt.Errorf("listen for clients at http address %s: %w; choose another with %s, or stop what uses it", at.Addr, err, at.Flag())
 	}
 	at, advertise := cfg.RaftListener(), "" // by default the listener's address, which needs no DNS
@@ -48,7 +48,7 @@ func (n *Node) listen() (err error) {
 		advertise = cfg.Raft
 	}
 	n.peers, err = peer.Open(peer.Config{
-		Listen: at.Addr, Advertise: advertise, Self: uint64(n.self.ID), Cluster: n.dir.Cluster(),
+		Listen: at.Addr, Advertise: advertise, Self: uint64(n.self.ID), Cluster: n.dir.Cluster(), Sockets: cfg.Sockets,
 		Resolve: n.catalog.AddressOf, Name: n.catalog.NameOf, Certificates: n.certificates.Nodes, Log: n.self.Log,
 		Recall: n.check.Recall, Recalled: n.check.Recalled, Miscalled: n.check.Miscalled,
 	})

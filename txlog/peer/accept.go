@@ -185,8 +185,7 @@ func (n *Network) dial(ctx context.Context, node uint64, addr string, service by
 	defer cancel()
 	stop := context.AfterFunc(n.ctx, cancel)
 	defer stop()
-	var d net.Dialer
-	raw, err := d.DialContext(ctx, "tcp", addr)
+	raw, err := n.cfg.Sockets.Dial(ctx, addr)
 	if err != nil {
 		return nil, n.dialError(node, addr, err)
 	}

@@ -41,6 +41,8 @@ type Config struct {
 	Recalled func(by uint64, memory string) error
 	// Miscalled gets the address of a node of another cluster that expects one of its members here. It may be nil.
 	Miscalled func(addr string)
+	// Sockets listens and dials. Nil means TCP.
+	Sockets Sockets
 	// Log receives messages. Nil discards them.
 	Log *slog.Logger
 	// MaxFrameBytes limits the payload of a frame in both directions. 0 means the constant of the
@@ -69,6 +71,9 @@ func (c *Config) Validate() error {
 }
 
 func (c *Config) defaults() {
+	if c.Sockets == nil {
+		c.Sockets = TCP{}
+	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
@@ -129,7 +134,7 @@ func Open(cfg Config) (*Network, error) {
 		return nil, err
 	}
 	cfg.defaults()
-	listener, err := net.Listen("tcp", cfg.Listen)
+	listener, err := cfg.Sockets.Listen(cfg.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("peer: listening on %s: %w", cfg.Listen, err)
 	}

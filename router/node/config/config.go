@@ -11,6 +11,7 @@ import (
 	"lockstep/router/backups"
 	"lockstep/router/node/measure"
 	"lockstep/router/push"
+	"lockstep/txlog/peer"
 )
 
 // Config is the configuration of a node. Start from Defaults.
@@ -26,6 +27,8 @@ type Config struct {
 	// HTTPListen and RaftListen are where the node listens, if that differs from HTTP and Raft,
 	// which it advertises. An empty host means all addresses of the machine.
 	HTTPListen, RaftListen string
+	// Sockets opens both ports, and dials other nodes. Nil means TCP.
+	Sockets peer.Sockets
 	// ShutdownDelay is how long a stopping node keeps serving after it became unready, so that
 	// proxies notice before its port closes.
 	ShutdownDelay time.Duration
