@@ -68,6 +68,7 @@ var layers = []string{
 	"router/node/internal/selfcheck",
 	"router/node/repair",
 	"router/node/site",
+	"router/node/internal/salvage",
 	"router/node/recovery",
 	"router/node/reconcile",
 	"router/node/internal/outvote",

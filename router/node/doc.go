@@ -11,7 +11,8 @@
 //
 //	selfcheck    finds out whether the data folder is the node's own, and names the remedy (in internal)
 //	repair       keeps transactions across groups whole when a group is recovered or deleted
-//	site         keeps a standby site, fences the one that lost, and salvages its data
+//	site         keeps a standby site, and fences the one that lost
+//	salvage      shows, forks and discards the data that was set aside (in internal)
 //	recovery     plans the recovery of a group that lost its majority
 //	reconcile    opens, rebuilds and wipes replicas until this node matches the catalog
 //	workload     runs the tasks that this node holds, including push, mirrors and deployments

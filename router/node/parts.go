@@ -9,6 +9,7 @@ import (
 	"lockstep/router/node/certs"
 	"lockstep/router/node/export"
 	"lockstep/router/node/internal/outvote"
+	"lockstep/router/node/internal/salvage"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
 	"lockstep/router/node/membership"
@@ -49,7 +50,7 @@ type parts struct {
 	recovery   *recovery.Planner
 	sites      *site.Keeper
 	guard      *outvote.Guard
-	salvager   *site.Salvager
+	salvager   *salvage.Salvager
 	repairer   *repair.Repairer
 }
 
@@ -141,9 +142,9 @@ func (n *Node) wire() (err error) {
 	if err != nil {
 		return err
 	}
-	n.salvager = &site.Salvager{
-		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups, Reconciler: n.reconciler, Singles: n.reconciler,
-		Guard: n.guard,
+	n.salvager = &salvage.Salvager{
+		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups,
+		Reconciler: n.reconciler, Guard: n.guard,
 	}
 	n.guard.Replicas, n.guard.Monitor, n.guard.Remote, n.guard.Reconciler = n.replicas, n.monitor, n.remote, n.reconciler
 	n.repairer = &repair.Repairer{

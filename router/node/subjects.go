@@ -8,13 +8,13 @@ import (
 	"lockstep/engine"
 	"lockstep/router/node/across"
 	"lockstep/router/node/due"
+	"lockstep/router/node/internal/salvage"
 	"lockstep/router/node/internal/shipping"
 	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
-	"lockstep/router/node/site"
 	"lockstep/router/node/timers"
 	"lockstep/router/node/topics"
 	timerroutes "lockstep/router/routes/timers"
@@ -73,7 +73,7 @@ func (n *Node) backupSubject() subject.Subject {
 func (n *Node) siteSubject() subject.Subject {
 	return subject.Subject{
 		Name: "sites", Since: engine.FormatGuards,
-		Questions:  subject.Questions{site.OpSalvage: n.salvager.Answer},
+		Questions:  subject.Questions{salvage.Op: n.salvager.Answer},
 		Collectors: []prometheus.Collector{n.sites.Collector()},
 		Run:        n.salvager.Run,
 		Report: func(r *monitor.NodeReport) {

@@ -11,8 +11,7 @@
 // node with the best catalog to rebuild that. This node records all groups in the new catalog before
 // others can follow it (record.go). Package reconcile does the rest, as for any recovery.
 //
-// The Salvager shows, forks and discards set-aside data, also in a cluster without sites (salvage.go). It
-// repeats the revocations in a former catalog (salvage_rights.go).
+// Package salvage then offers what only the old site has.
 //
 // # What it never does
 //

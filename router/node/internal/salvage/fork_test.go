@@ -1,4 +1,4 @@
-package site
+package salvage
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 var errNoMajority = errors.New("no majority")
 
 // deafCatalog can't catch up, which is the first step of a fork.
-type deafCatalog struct{ salvageCatalog }
+type deafCatalog struct{ Catalog }
 
 func (deafCatalog) CatchUp(context.Context) error { return errNoMajority }
 

@@ -1,4 +1,4 @@
-package site
+package salvage
 
 import (
 	"context"
@@ -46,7 +46,7 @@ func holding(t *testing.T, found ...condition) *Salvager {
 // A fault may pass between the listing and the discard. A copy then has more than the operator saw.
 func TestACopyThatHasGrownIsNotDiscarded(t *testing.T) {
 	s, confirmed := holding(t, condition{last: 5}, condition{last: 6}), uint64(5)
-	_, err := s.answer(t.Context(), salvageQuestion{Shard: 7, Replica: 2, SalvageSpec: api.SalvageSpec{Through: &confirmed}, Discard: true})
+	_, err := s.answer(t.Context(), question{Shard: 7, Replica: 2, SalvageSpec: api.SalvageSpec{Through: &confirmed}, Discard: true})
 	if p := (*api.Problem)(nil); !errors.As(err, &p) || p.Code != "changed" {
 		t.Errorf("got %v", err)
 	}
@@ -68,7 +68,7 @@ func TestASpareDoesNotStopADiscard(t *testing.T) {
 	s, dropped := holding(t, condition{broken: "damaged"}, condition{last: 100}), &dropping{}
 	s.Reconciler = dropped
 	s.examine(t.Context(), keeping{revision: 100}.Current(), nil)
-	_, err := s.answer(t.Context(), salvageQuestion{Shard: 7, Replica: 2, SalvageSpec: api.SalvageSpec{Through: new(uint64)}, Discard: true})
+	_, err := s.answer(t.Context(), question{Shard: 7, Replica: 2, SalvageSpec: api.SalvageSpec{Through: new(uint64)}, Discard: true})
 	if err != nil || dropped.shard != 7 {
 		t.Errorf("got %v, and shard %d is deleted", err, dropped.shard)
 	}
@@ -76,11 +76,9 @@ func TestASpareDoesNotStopADiscard(t *testing.T) {
 
 // keeping is a catalog whose bank was rebuilt from a revision of shard 7. With 0, it lacks the group.
 type keeping struct {
-	salvageCatalog
+	Catalog
 	revision uint64
 }
-
-func (keeping) View() (*partition.View, error) { return nil, errNoMajority }
 
 func (k keeping) Current() *catalog.Catalog {
 	if k.revision == 0 {
@@ -100,12 +98,15 @@ func TestEachCopyThatMayHaveMoreThanTheClusterIsListed(t *testing.T) {
 		want [][]uint64 // if the cluster keeps 100, then 95, then 80, and then nothing
 	}{
 		{holding(t, condition{last: 90}, condition{last: 100}, condition{last: 50}), [][]uint64{{90}, {100}, {90, 100}, {90, 100, 50}}},
-		{holding(t, condition{broken: "damaged"}, condition{last: 100}), [][]uint64{{damaged}, {damaged, 100}, {damaged, 100}, {damaged, 100}}},
+		{
+			holding(t, condition{broken: "damaged"}, condition{last: 100}),
+			[][]uint64{{damaged}, {damaged, 100}, {damaged, 100}, {damaged, 100}},
+		},
 	} {
 		for i, kept := range []uint64{100, 95, 80, 0} {
 			test.s.Catalog = keeping{revision: kept}
 			test.s.examine(t.Context(), test.s.Catalog.Current(), nil)
-			a, err := test.s.answer(t.Context(), salvageQuestion{})
+			a, err := test.s.answer(t.Context(), question{})
 			var got []uint64
 			for _, c := range a.Copies {
 				got = append(got, c.Last)
@@ -134,10 +135,11 @@ func TestAFormerCatalogWhoseRightsCannotBeReadIsKeptUntilItIsDiscarded(t *testin
 	s, dropped := holding(t, condition{last: 5}), &dropping{}
 	u := unreadable{part: nodetest.ClosedState(t, s.Self)}
 	s.Catalog, s.Replicas, s.Reconciler, s.held[0].Group = u, u, dropped, catalog.SystemGroup
-	if s.examine(t.Context(), u.Current(), nil); dropped.shard != 0 {
+	s.examine(t.Context(), u.Current(), nil)
+	if dropped.shard != 0 {
 		t.Fatal("it is deleted without asking")
 	}
-	if _, err := s.answer(t.Context(), salvageQuestion{Shard: 7, Replica: 1, Discard: true}); err != nil || dropped.shard != 7 {
+	if _, err := s.answer(t.Context(), question{Shard: 7, Replica: 1, Discard: true}); err != nil || dropped.shard != 7 {
 		t.Errorf("got %v, and shard %d is deleted", err, dropped.shard)
 	}
 }
@@ -146,7 +148,8 @@ func TestStatusIgnoresSetAsideDataThatIsDeletedByItself(t *testing.T) {
 	s := holding(t, condition{last: 5}, condition{last: 6})
 	s.held[0].spare.Store(true)
 	var r monitor.NodeReport
-	if s.AddToReport(&r); r.SetAside != 1 {
+	s.AddToReport(&r)
+	if r.SetAside != 1 {
 		t.Errorf("%d copies are reported", r.SetAside)
 	}
 }

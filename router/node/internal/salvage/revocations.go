@@ -1,0 +1,220 @@
+package salvage
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/router/callers"
+	"lockstep/router/node/catalog"
+)
+
+// shownActions limits the list of a former catalog's lost actions.
+const shownActions = 1000
+
+// revocation is a loss of rights that only a former catalog has.
+type revocation struct {
+	rowKey
+	remedy
+	has  uint64 // the revision of the present row, or 0
+	with right  // the former row
+}
+
+// remedy is what must happen to a row. The zero value means that nothing was lost.
+type remedy struct {
+	what  string
+	steps []step // without steps, what is only reported
+}
+
+// search compares the rows of two catalogs.
+type search struct {
+	former, present *rights
+	parting
+	// latest has the last revision of each action that only the present catalog knows.
+	latest map[string]uint64
+	// overruled has those entries of latest that have stopped a revocation.
+	overruled map[string]uint64
+}
+
+// lostRevocations returns what the former catalog took away, and nobody has decided anew. It never adds a
+// token, role or task. Each result ends its own cause, so the search can be repeated after a crash.
+// overruled has the revisions of the actions that have decided anew without writing a row.
+func lostRevocations(former, present *rights, p parting) (lost []revocation, overruled map[string]uint64) {
+	s := search{former: former, present: present, parting: p, latest: newDecisions(former, present), overruled: map[string]uint64{}}
+	for _, k := range present.revocableRows() {
+		now := present.rows[k]
+		if !p.hasSeen(k, now) {
+			continue
+		}
+		r := s.remedyFor(k)
+		if r.what != "" {
+			lost = append(lost, revocation{rowKey: k, remedy: r, has: now.revision, with: former.rows[k]})
+		}
+	}
+	for _, row := range present.Nodes {
+		if _, wasRemoved := former.Removed[row.ID]; wasRemoved {
+			what := fmt.Sprintf("node %s had been removed, and is a member again: run lockstep node remove %[1]s", row.Name)
+			lost = append(lost, revocation{remedy: remedy{what: what}})
+		}
+	}
+	return lost, s.overruled
+}
+
+// newDecisions returns the last revision of each action that only the present catalog knows.
+func newDecisions(former, present *rights) map[string]uint64 {
+	latest := map[string]uint64{}
+	for action, revision := range present.remembered {
+		if revision != former.remembered[action] {
+			latest[action] = revision
+		}
+	}
+	for id, d := range present.decisions {
+		if _, inBoth := former.decisions[id]; !inBoth {
+			latest[d.action] = max(latest[d.action], d.revision)
+		}
+	}
+	return latest
+}
+
+// revocableRows returns the keys of all rows, and of the switches that were never set. The callers' tokens come first.
+func (r *rights) revocableRows() []rowKey {
+	keys := slices.Collect(maps.Keys(r.rows))
+	for name := range switches {
+		k := rowKey{"counters", name}
+		if _, exists := r.rows[k]; !exists {
+			keys = append(keys, k)
+		}
+	}
+	slices.SortFunc(keys, func(a, b rowKey) int {
+		return cmp.Or(cmp.Compare(a.table, b.table), cmp.Compare(a.key, b.key))
+	})
+	return keys
+}
+
+// remedyFor compares a row that the former catalog has seen. If that catalog lacks the row, it has deleted it.
+func (s *search) remedyFor(k rowKey) remedy {
+	_, stays := s.former.rows[k]
+	switch {
+	case k.table == "counters":
+		return s.remedyForSwitch(k)
+	case k.table == "roles":
+		return s.remedyForRole(k)
+	case stays:
+		return remedy{}
+	case k.table == "callers":
+		return deletion(k, fmt.Sprintf("token %s of %s is revoked again", k.key, s.present.rows[k].name))
+	case k.table == "tokens":
+		return deletion(k, "join token "+k.key+" is revoked again")
+	default:
+		return s.remedyForDeletedTask(k)
+	}
+}
+
+func deletion(k rowKey, what string) remedy {
+	return remedy{what: what, steps: []step{{"delete": step{"table": k.table, "key": []string{"params.key"}}}}}
+}
+
+func (s *search) remedyForSwitch(k rowKey) remedy {
+	isLost := s.former.rows[k].on && !s.present.rows[k].on
+	if !isLost {
+		return remedy{}
+	}
+	if s.overrule(switches[k.key].action) {
+		return remedy{}
+	}
+	return remedy{
+		what:  switches[k.key].name + " is turned on again",
+		steps: []step{{"upsert": step{"table": k.table, "row": step{"name": "params.key", "next": "1"}}}},
+	}
+}
+
+func (s *search) remedyForDeletedTask(k rowKey) remedy {
+	if s.overrule("put task " + k.key) {
+		return remedy{}
+	}
+	r := deletion(k, "task "+k.key+" is deleted again")
+	counter := "'" + catalog.CreatedCounter + "' + params.key"
+	r.steps = append(r.steps, step{"delete": step{"table": "counters", "key": []string{counter}, "optional": true}})
+	return r
+}
+
+func (s *search) remedyForRole(k rowKey) remedy {
+	now := s.present.rows[k]
+	was, stays := s.former.rows[k]
+	isUnchanged := stays && was.document == now.document && was.whole == now.whole
+	if isUnchanged {
+		return remedy{}
+	}
+	if s.overrule("put role " + k.key) {
+		return remedy{}
+	}
+	role := "role " + k.key
+	needsLaterFormat := stays && s.former.Format > s.present.Format
+	if needsLaterFormat || s.isGrantedAnew(k.key) {
+		return remedy{what: role + " had been changed or deleted, but stays because it was granted anew or needs a later format: check it"}
+	}
+	if !stays {
+		return deletion(k, role+" is deleted again")
+	}
+	// Nothing can tell whether the former role is narrower, but it is the last decision.
+	// It keeps its version, so that a former catalog which has more can still change it.
+	set := step{"document": "params.document", "version": "params.version"}
+	if was.whole != now.whole {
+		set["whole"] = "params.whole"
+	}
+	return remedy{
+		what:  role + " is changed again",
+		steps: []step{{"update": step{"table": k.table, "key": []string{"params.key"}, "set": set}}},
+	}
+}
+
+// overrule notes an action in s.overruled if an operator took it after the catalogs parted, and reports whether one did.
+func (s *search) overrule(action string) bool {
+	// An earlier action only seems new, because the former catalog's full audit log has forgotten it.
+	if s.latest[action] <= s.kept {
+		return false
+	}
+	s.overruled[action] = s.latest[action]
+	return true
+}
+
+// isGrantedAnew reports whether a token or task has a role that it got after the catalogs parted.
+func (s *search) isGrantedAnew(role string) bool {
+	for _, token := range s.present.Directory().Tokens {
+		k := rowKey{"callers", token.ID}
+		_, inBoth := s.former.rows[k]
+		isNew := !inBoth && !s.hasSeen(k, s.present.rows[k])
+		hasRole := slices.ContainsFunc(token.Grants, func(g callers.Grant) bool { return g.Role == role })
+		if isNew && hasRole {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.present.Tasks, func(t catalog.Task) bool {
+		return t.Version > s.seen && t.Definition.Role == role
+	})
+}
+
+// lostActions describes the first successful actions that only the former catalog's audit log has.
+func lostActions(former, present *rights, p parting) (notes []string) {
+	var lost []decision
+	for id, d := range former.decisions {
+		_, inBoth := present.decisions[id]
+		if d.revision > p.kept && !inBoth {
+			lost = append(lost, d)
+		}
+	}
+	slices.SortFunc(lost, func(a, b decision) int { return cmp.Compare(a.revision, b.revision) })
+	for i, d := range lost {
+		if i == shownActions {
+			return append(notes, fmt.Sprintf("%d later actions are lost too", len(lost)-i))
+		}
+		what := strings.TrimSpace(d.action)
+		if d.group != "" {
+			what += " of group " + d.group
+		}
+		notes = append(notes, fmt.Sprintf("the cluster has lost the action at revision %d: %s", d.revision, what))
+	}
+	return notes
+}

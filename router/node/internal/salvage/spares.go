@@ -1,0 +1,197 @@
+package salvage
+
+import (
+	"context"
+	"slices"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/outvote"
+)
+
+// examine adds fresh to the set-aside data, and deletes what has nothing that the cluster lacks.
+// It must be repeated unless it is complete.
+func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*heldCopy) (complete bool) {
+	complete = true
+	var staying []*heldCopy
+	for _, latest := range slices.Concat(fresh, s.holds()) {
+		if !s.compareCatalogs(ctx, latest) {
+			complete = false
+		}
+		result := s.dropIfSpare(ctx, cat, latest)
+		if result == undecided {
+			complete = false
+		}
+		// Fresh data is held only now, so that the status never shows what is deleted at once.
+		if result != deleted && slices.Contains(fresh, latest) {
+			staying = append(staying, latest)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = append(s.held, staying...)
+	return complete
+}
+
+// fate is what dropIfSpare has done with the copies of one id.
+type fate int
+
+const (
+	undecided fate = iota // they stay, and must be examined again
+	offered               // they stay for an operator, because one may have more than the cluster
+	deleted
+)
+
+// dropIfSpare deletes the copies of one id if the cluster has all that they have, and has it twice.
+func (s *Salvager) dropIfSpare(ctx context.Context, cat *catalog.Catalog, latest *heldCopy) fate {
+	if latest.hasData() {
+		// This is decided anew each time, because a later recovery may keep less.
+		for _, h := range latest.all {
+			h.spare.Store(h.isSpare(cat))
+		}
+		if len(latest.needed()) > 0 {
+			return offered
+		}
+		if !s.isCopied(ctx, cat, latest.Group) {
+			return undecided
+		}
+		if !s.sharesHistory(ctx, cat, latest) {
+			return undecided
+		}
+	}
+	if err := s.drop(ctx, latest, nil); err != nil {
+		s.Self.Log.Info("set-aside data that the cluster has too is not deleted yet; retrying", "group", latest.Group, "reason", err)
+		return undecided
+	}
+	return deleted
+}
+
+// needed returns the copies with h's id that aren't spares.
+func (h *heldCopy) needed() []*heldCopy {
+	return slices.DeleteFunc(slices.Clone(h.all), func(c *heldCopy) bool { return c.spare.Load() })
+}
+
+// isSpare reports whether the cluster has all that a copy has.
+func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
+	found := h.found.Load()
+	switch {
+	case h.Redundant:
+		return true
+	case !found.isWhole():
+		return false // nobody knows how far it reaches
+	case h.Group == catalog.SystemGroup && found.last == 0:
+		return true // an empty catalog
+	case h.Single:
+		return false // its rows may differ at any revision
+	}
+	kept, known := h.kept(cat)
+	return known && found.last <= kept
+}
+
+// kept returns a revision up to which the cluster has a copy's history. known is false if it has none of it.
+func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
+	if parted := h.parted.Load(); parted != nil {
+		return *parted, true
+	}
+	if c := h.compared.Load(); c != nil {
+		return c.kept, c.continued || h.Single
+	}
+	if h.Single {
+		return h.Equal, true
+	}
+	g, _ := cat.Group(h.Group)
+	return cat.KeptAtLeast(g, h.Shard)
+}
+
+// isCopied reports whether a rebuilt group would survive the loss of its source: this node's replica is
+// current, or another one if this node gets none.
+func (s *Salvager) isCopied(ctx context.Context, cat *catalog.Catalog, group string) bool {
+	if group == catalog.SystemGroup {
+		return s.Catalog.CatchUp(ctx) == nil
+	}
+	g, _ := cat.Group(group)
+	own, isMember := cat.Replica(g.Name, s.Self.ID)
+	if isMember && own.Kind != catalog.KindWitness {
+		return s.Reconciler.IsCurrent(ctx, cat, g.Name)
+	}
+	if g.Origin == nil {
+		return true // it wasn't rebuilt, so it has no source
+	}
+	return slices.ContainsFunc(cat.Replicas(g.Name), func(p catalog.Replica) bool {
+		return p.Node != g.Origin.NodeID && s.isCurrentAtPeer(g, p)
+	})
+}
+
+// isCurrentAtPeer reports whether another node says that its replica has the group's data, and will keep it.
+func (s *Salvager) isCurrentAtPeer(g catalog.Group, p catalog.Replica) bool {
+	if p.Leaving || !s.Monitor.Reachable(p.Node) {
+		return false
+	}
+	node, _ := s.Monitor.PeerReport(p.Node)
+	r, reported := node.Groups[g.Name]
+	isThatReplica := reported && r.Replica == p.ID && r.Incarnation == g.Incarnation
+	hasTheData := !r.CatchingUp && !r.Witness && r.Diverged == nil
+	return isThatReplica && hasTheData
+}
+
+// sharesHistory reports whether the group's timeline shows that copies which seem to be spares have its transactions,
+// and not others under the same revisions. If it doesn't, they are no spares any more.
+func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, latest *heldCopy) bool {
+	var group outvote.Timeline // it is fetched when the first copy needs it
+	shares := true
+	for _, h := range latest.all {
+		own := h.timeline.Load()
+		if own == nil || own.Revision == 0 || h.Redundant {
+			continue
+		}
+		if group.Reigns == nil {
+			group = s.timelineOf(ctx, cat, h.Group)
+		}
+		if group.Reigns == nil {
+			return false
+		}
+		shared := own.Shares(group)
+		if shared < own.Revision {
+			h.parted.Store(&shared)
+			h.spare.Store(false)
+			shares = false
+		}
+	}
+	return shares
+}
+
+// timelineOf returns a group's present timeline. That has no reigns if no copy answers.
+func (s *Salvager) timelineOf(ctx context.Context, cat *catalog.Catalog, group string) outvote.Timeline {
+	if c := s.Replicas.Get(group); c != nil {
+		return outvote.TimelineOf(c.State)
+	}
+	g, _ := cat.Group(group)
+	return s.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)
+}
+
+// drop deletes all copies with h's id, unless through is set and one that isn't a spare has a later revision.
+func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error {
+	return s.use(ctx, h, func() error {
+		var last uint64
+		for _, c := range h.needed() {
+			last = max(last, c.found.Load().last)
+		}
+		if through != nil && last > *through {
+			return notConfirmed(s.Self.Config.Name+" has just read", h.Group, last, *through)
+		}
+		if err := s.removeData(ctx, h); err != nil {
+			return err
+		}
+		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "id", h.ID(), "revision", max(last, h.found.Load().last))
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.held = slices.DeleteFunc(s.held, func(other *heldCopy) bool { return other.ID() == h.ID() })
+		return nil
+	})
+}
+
+func (s *Salvager) removeData(ctx context.Context, h *heldCopy) error {
+	if h.Single {
+		return s.Reconciler.DropCopy(ctx, h.LostCopy)
+	}
+	return s.Reconciler.DropLost(ctx, h.Shard)
+}
