@@ -143,7 +143,12 @@ func (n *Network) CallAddr(ctx context.Context, addr string, service byte, reque
 // Visit is CallAddr for a process that doesn't know yet whether it may act as its node. It has no id,
 // cluster or address, so the other side learns nothing. The service must allow an unknown cluster.
 func Visit(ctx context.Context, certificates *cert.Source, addr string, service byte, request []byte) ([]byte, error) {
-	n := &Network{cfg: Config{Self: randomID() | 1, Certificates: certificates}, ctx: ctx, conns: map[*Conn]struct{}{}}
+	return VisitThrough(ctx, TCP{}, certificates, addr, service, request)
+}
+
+// VisitThrough is Visit with the given sockets. Nil means TCP.
+func VisitThrough(ctx context.Context, s Sockets, certificates *cert.Source, addr string, service byte, request []byte) ([]byte, error) {
+	n := &Network{cfg: Config{Self: randomID() | 1, Certificates: certificates, Sockets: s}, ctx: ctx, conns: map[*Conn]struct{}{}}
 	n.cfg.defaults()
 	defer n.workers.Wait()
 	response, _, err := n.CallAddr(ctx, addr, service, request)

@@ -98,7 +98,7 @@ func (c *Checker) ask(ctx context.Context, addr string, m message) (a answer, er
 	ctx, cancel := context.WithTimeout(ctx, c.askWait())
 	defer cancel()
 	raw, _ := json.Marshal(m) // it has only texts and numbers
-	if raw, err = peer.Visit(ctx, c.certificates, addr, service.Runs, raw); err == nil {
+	if raw, err = peer.VisitThrough(ctx, c.cfg.Sockets, c.certificates, addr, service.Runs, raw); err == nil {
 		err = json.Unmarshal(raw, &a)
 	}
 	return a, err

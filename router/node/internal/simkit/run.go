@@ -72,6 +72,8 @@ func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	cmd.Env = append(os.Environ(), testVariable+"="+name, "TMPDIR="+folder, "GOTMPDIR="+folder)
 	// The goroutines of a bubble mostly take turns, which is cheapest on one thread.
 	cmd.Env = append(cmd.Env, "GOMAXPROCS="+cmp.Or(os.Getenv("GOMAXPROCS"), "1"))
+	// Nodes prefer idle peers for reads. They take the machine for idle if gopsutil finds no /proc.
+	cmd.Env = append(cmd.Env, "HOST_PROC="+folder)
 	return cmd
 }
 
