@@ -38,8 +38,11 @@ func (m *member) awaitBalance(group, id string, want int) {
 
 // The group us is recovered from a copy that missed several steps, as coordinator and as participant.
 func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
-	t.Parallel()
-	nodes := cluster(t, 6, 0, node.QuickRecovery)
+	simulate(t, testARecoveredGroupFindsWhatItLost)
+}
+
+func testARecoveredGroupFindsWhatItLost(t *testing.T) {
+	nodes := cluster(t, 6, 0)
 	n1, n4 := nodes[0], nodes[3]
 	const eu, us, repair = "/v1/groups/eu/transactions", "/v1/groups/us/transactions", "/v1/groups/us/repair"
 	ids := []string{"decide", "decision", "part", "all", "unwanted", "undecided"}
@@ -106,11 +109,14 @@ func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
 
 // A group that takes no writes can't raise its fence, but it still tells what it knows.
 func TestSlowAFullGroupTellsWhatAnotherHasLost(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAFullGroupTellsWhatAnotherHasLost)
+}
+
+func testAFullGroupTellsWhatAnotherHasLost(t *testing.T) {
 	const total, eu, repair = 100 << 30, "/v1/groups/eu/transactions", "/v1/groups/us/repair"
 	var free atomic.Uint64
 	free.Store(total / 2)
-	nodes := cluster(t, 6, 0, node.QuickRecovery, func(c *node.Config) {
+	nodes := cluster(t, 6, 0, func(c *node.Config) {
 		if c.Name == "n2" {
 			node.Disk(c, func() (uint64, uint64) { return free.Load(), total })
 		}
@@ -138,8 +144,9 @@ func TestSlowAFullGroupTellsWhatAnotherHasLost(t *testing.T) {
 }
 
 // A fork aborts only its own parts, and a group in doubt can't be deleted.
-func TestSlowForkAndDeletionDuringAHold(t *testing.T) {
-	t.Parallel()
+func TestSlowForkAndDeletionDuringAHold(t *testing.T) { simulate(t, testForkAndDeletionDuringAHold) }
+
+func testForkAndDeletionDuringAHold(t *testing.T) {
 	nodes := cluster(t, 3, 0)
 	n1 := nodes[0]
 	n1.createBank("eu", `"n1"`, "a", "b")

@@ -46,8 +46,9 @@ func (m *member) balances(group string) string {
 
 // A lost bank is restored in another cluster with its rows and outcomes, so retries still run only
 // once. The test also covers point-in-time restores and forks.
-func TestSlowABackupIsRestored(t *testing.T) {
-	t.Parallel()
+func TestSlowABackupIsRestored(t *testing.T) { simulate(t, testABackupIsRestored) }
+
+func testABackupIsRestored(t *testing.T) {
 	n1 := cluster(t, 1, 1)[0]
 	open := func(m *member, id string) string {
 		return m.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"id": "open-%s", "procedure": "open", "params": {"id": %q, "owner": "A", "balance": 100}}`, id, id))
@@ -119,7 +120,10 @@ func TestSlowABackupIsRestored(t *testing.T) {
 
 // An interrupted restore leaves nothing behind. A damaged file is refused with the position.
 func TestInterruptedRestoreLeavesNothing(t *testing.T) {
-	t.Parallel()
+	simulate(t, testInterruptedRestoreLeavesNothing)
+}
+
+func testInterruptedRestoreLeavesNothing(t *testing.T) {
 	var halt atomic.Bool
 	n1 := cluster(t, 1, 1, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool { return halt.Load() && step == "restore copy" })
@@ -170,7 +174,10 @@ func TestInterruptedRestoreLeavesNothing(t *testing.T) {
 
 // Backups after the first save only the log, which can restore any revision in between.
 func TestLogsLeadFromOneBackupToTheNext(t *testing.T) {
-	t.Parallel()
+	simulate(t, testLogsLeadFromOneBackupToTheNext)
+}
+
+func testLogsLeadFromOneBackupToTheNext(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "backups")
 	n1 := cluster(t, 1, 1, func(cfg *node.Config) { cfg.BackupDir, cfg.BackupWhole = dir, time.Hour })[0]
 	backup := func() (made struct{ File, Log string }) {
@@ -218,7 +225,10 @@ func TestLogsLeadFromOneBackupToTheNext(t *testing.T) {
 // Positions report a break. A session's revision is only a lower limit: programs keep it across a
 // recovery, and so does each client's certify.
 func TestReadsAfterARevisionThatARestoreHasLost(t *testing.T) {
-	t.Parallel()
+	simulate(t, testReadsAfterARevisionThatARestoreHasLost)
+}
+
+func testReadsAfterARevisionThatARestoreHasLost(t *testing.T) {
 	m := cluster(t, 1, 1)[0]
 	m.createQueue(`"n1"`)
 	m.appendJobs(`{"value": {"n": 1}}`)
@@ -253,7 +263,10 @@ func TestReadsAfterARevisionThatARestoreHasLost(t *testing.T) {
 // A group from an old cluster with authentication is restored into a new cluster without it. The
 // old catalog's revisions are far ahead of the new one's.
 func TestRestoredGroupUsesItsClustersAuthentication(t *testing.T) {
-	t.Parallel()
+	simulate(t, testRestoredGroupUsesItsClustersAuthentication)
+}
+
+func testRestoredGroupUsesItsClustersAuthentication(t *testing.T) {
 	old := cluster(t, 1, 1)[0]
 	for range 30 {
 		old.must("PUT", "/v1/groups/bank/settings", `{"key_retention": "48h"}`)
@@ -296,8 +309,11 @@ func TestRestoredGroupUsesItsClustersAuthentication(t *testing.T) {
 // A recreated group reuses no revisions or epochs. A revision read from the old group therefore
 // can't overwrite a row of the new one.
 func TestRecreatedGroupReusesNoRevisions(t *testing.T) {
-	t.Parallel()
-	nodes := sharedCluster(t, 3, 3)
+	simulate(t, testRecreatedGroupReusesNoRevisions)
+}
+
+func testRecreatedGroupReusesNoRevisions(t *testing.T) {
+	nodes := cluster(t, 3, 3)
 	name, group := nodes[0].bank, nodes[0].bankPath()
 	open := func(m *member) (o struct{ Revision uint64 }) {
 		decode(t, m.must("POST", group+"/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`), &o)

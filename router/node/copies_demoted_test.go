@@ -86,7 +86,10 @@ func (m *member) hasOneCopy() {
 
 // The demoted node or the primary is killed before each step. The copy then votes again, and is demoted anew.
 func TestSlowADemotedCopyReusesItsDataAfterEachKill(t *testing.T) {
-	t.Parallel()
+	simulate(t, testADemotedCopyReusesItsDataAfterEachKill)
+}
+
+func testADemotedCopyReusesItsDataAfterEachKill(t *testing.T) {
 	var d demotions
 	nodes := three(t, d.watch, func(cfg *node.Config) { cfg.Overrides.SnapshotEntries = 0 })
 	n1, n3 := nodes[0], nodes[2]
@@ -127,8 +130,9 @@ func (d *demotions) refusals() string {
 }
 
 // The primary compacts its log several times while the copy is no member, and keeps what that needs.
-func TestSlowTheLogIsKeptForADemotedCopy(t *testing.T) {
-	t.Parallel()
+func TestSlowTheLogIsKeptForADemotedCopy(t *testing.T) { simulate(t, testTheLogIsKeptForADemotedCopy) }
+
+func testTheLogIsKeptForADemotedCopy(t *testing.T) {
 	var d demotions
 	nodes := cluster(t, 2, 2, d.watch)
 	n1, n2 := nodes[0], nodes[1]
@@ -201,8 +205,7 @@ func TestSlowWrongDataIsNeverServedByADemotedCopy(t *testing.T) {
 			editTables(t, folder, func(raw []byte) []byte { return bytes.ReplaceAll(raw, inner, make([]byte, len(inner))) })
 		},
 	} {
-		t.Run(reason, func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, reason, func(t *testing.T) {
 			var d demotions
 			n1, n3 := d.demoteSpoiled(t, func(folder string, inner []byte) { spoil(t, folder, inner) })
 			d.at("compare bank")
@@ -232,7 +235,10 @@ func TestSlowWrongDataIsNeverServedByADemotedCopy(t *testing.T) {
 
 // The copy serves until it is demoted, and no checkpoint has shown yet that it wrote other rows.
 func TestSlowADemotedCopyWithWrongWritesIsRebuilt(t *testing.T) {
-	t.Parallel()
+	simulate(t, testADemotedCopyWithWrongWritesIsRebuilt)
+}
+
+func testADemotedCopyWithWrongWritesIsRebuilt(t *testing.T) {
 	var d demotions
 	var wrong divider
 	nodes := three(t, d.watch, func(cfg *node.Config) {
@@ -258,7 +264,10 @@ func TestSlowADemotedCopyWithWrongWritesIsRebuilt(t *testing.T) {
 }
 
 func TestSlowDataThatDoesNotOpenIsNotHandedDown(t *testing.T) {
-	t.Parallel()
+	simulate(t, testDataThatDoesNotOpenIsNotHandedDown)
+}
+
+func testDataThatDoesNotOpenIsNotHandedDown(t *testing.T) {
 	var d demotions
 	n1, n3 := d.demoteSpoiled(t, func(folder string, _ []byte) {
 		editTables(t, folder, func(raw []byte) []byte { return raw[:len(raw)/2] })
@@ -272,8 +281,7 @@ func TestSlowDataThatDoesNotOpenIsNotHandedDown(t *testing.T) {
 func TestSlowADemotedCopyIsSentTheStateIfItMust(t *testing.T) {
 	t.Parallel()
 	for reason, format := range map[string]uint32{"needs format 8": 7, "can't be compared": 8} {
-		t.Run(reason, func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, reason, func(t *testing.T) {
 			var d demotions
 			nodes := cluster(t, 2, 2, d.watch, func(cfg *node.Config) { node.KnowFormat(cfg, format) })
 			n1, n2 := nodes[0], nodes[1]
@@ -291,8 +299,9 @@ func TestSlowADemotedCopyIsSentTheStateIfItMust(t *testing.T) {
 }
 
 // Nor does it read the data. The catalog's copies are sent again, and the switch waits for them too.
-func TestSlowASwitchSendsNoState(t *testing.T) {
-	t.Parallel()
+func TestSlowASwitchSendsNoState(t *testing.T) { simulate(t, testASwitchSendsNoState) }
+
+func testASwitchSendsNoState(t *testing.T) {
 	var d demotions
 	east, west := sites(t, 2, d.watch)
 	all := slices.Concat(east, west)
@@ -312,10 +321,9 @@ func TestSlowASwitchSendsNoState(t *testing.T) {
 func TestSlowAFailoverFindsDataThatIsBeingHandedDown(t *testing.T) {
 	t.Parallel()
 	for _, step := range []string{"copy the log of bank", "rename bank", "compare bank"} {
-		t.Run(step, func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, step, func(t *testing.T) {
 			var d demotions
-			east, west := sites(t, 1, node.QuickRecovery, d.watch)
+			east, west := sites(t, 1, d.watch)
 			n1, n2 := east[0], west[0]
 			n1.openAccount("a")
 			d.at(step)

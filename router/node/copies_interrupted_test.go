@@ -35,8 +35,9 @@ func (h *halting) of(name string) func(step string) bool {
 
 // A node is killed and restarted before each step of a move. The replica ends up on its target
 // only, and no transaction is lost.
-func TestSlowKilledInTheMiddleOfAMove(t *testing.T) {
-	t.Parallel()
+func TestSlowKilledInTheMiddleOfAMove(t *testing.T) { simulate(t, testKilledInTheMiddleOfAMove) }
+
+func testKilledInTheMiddleOfAMove(t *testing.T) {
 	var h halting
 	nodes := cluster(t, 4, 3, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
 	by := map[string]*member{}
@@ -74,7 +75,10 @@ func TestSlowKilledInTheMiddleOfAMove(t *testing.T) {
 // Replacing a node survives crashes too: its replicas move, it is dropped, and it leaves the
 // catalog's group.
 func TestSlowKilledInTheMiddleOfAReplacement(t *testing.T) {
-	t.Parallel()
+	simulate(t, testKilledInTheMiddleOfAReplacement)
+}
+
+func testKilledInTheMiddleOfAReplacement(t *testing.T) {
 	var h halting
 	nodes := cluster(t, 6, 3, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
 	by := map[string]*member{}
@@ -110,7 +114,9 @@ func TestSlowKilledInTheMiddleOfAReplacement(t *testing.T) {
 }
 
 // Nodes change their addresses: one under load, then two of three at once.
-func TestSlowAddressesChange(t *testing.T) {
+func TestSlowAddressesChange(t *testing.T) { simulate(t, testAddressesChange) }
+
+func testAddressesChange(t *testing.T) {
 	nodes := three(t)
 	l := startLoad(t, nodes[:1])
 	other := func(m *member) {
@@ -164,7 +170,10 @@ func TestSlowAddressesChange(t *testing.T) {
 
 // A voter that becomes a standby gets a new replica on its node. That waits while the old one is slow to stop.
 func TestASuccessorWaitsUntilItsNodeHasWipedTheOldCopy(t *testing.T) {
-	t.Parallel()
+	simulate(t, testASuccessorWaitsUntilItsNodeHasWipedTheOldCopy)
+}
+
+func testASuccessorWaitsUntilItsNodeHasWipedTheOldCopy(t *testing.T) {
 	var stopping atomic.Bool
 	found := make(chan []string, 1)
 	nodes := cluster(t, 2, 2, func(cfg *node.Config) {

@@ -15,8 +15,9 @@ import (
 
 // A replica is in place when its primary reports that it votes. Without a primary that is unknown,
 // so an empty replica must not be reported as in place.
-func TestAnEmptyCopyIsNotInPlace(t *testing.T) {
-	t.Parallel()
+func TestAnEmptyCopyIsNotInPlace(t *testing.T) { simulate(t, testAnEmptyCopyIsNotInPlace) }
+
+func testAnEmptyCopyIsNotInPlace(t *testing.T) {
 	opened := make(chan struct{}, 1)
 	nodes := cluster(t, 3, 0, func(cfg *node.Config) {
 		name := cfg.Name
@@ -47,8 +48,9 @@ func TestAnEmptyCopyIsNotInPlace(t *testing.T) {
 
 // A new copy serves once a majority has confirmed that it is up to date. If it got its vote before
 // that, it could be the last copy left, and answer nothing.
-func TestACopyServesBeforeItVotes(t *testing.T) {
-	t.Parallel()
+func TestACopyServesBeforeItVotes(t *testing.T) { simulate(t, testACopyServesBeforeItVotes) }
+
+func testACopyServesBeforeItVotes(t *testing.T) {
 	var h halting
 	nodes := cluster(t, 2, 1, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
 	n1, n2 := nodes[0], nodes[1]
@@ -65,7 +67,10 @@ func TestACopyServesBeforeItVotes(t *testing.T) {
 
 // A copy executes a long history hardly faster than a busy group extends it.
 func TestSlowANewCopyGetsTheStateAndSaysHowFarItIs(t *testing.T) {
-	t.Parallel()
+	simulate(t, testANewCopyGetsTheStateAndSaysHowFarItIs)
+}
+
+func testANewCopyGetsTheStateAndSaysHowFarItIs(t *testing.T) {
 	var h halting
 	var log logBuffer
 	nodes := cluster(t, 2, 1, func(cfg *node.Config) {
@@ -97,7 +102,10 @@ func TestSlowANewCopyGetsTheStateAndSaysHowFarItIs(t *testing.T) {
 // A group with one voter can add a replica even if the snapshot takes many election timeouts. The
 // group keeps working meanwhile.
 func TestSlowALargeSnapshotFromTheOnlyVoter(t *testing.T) {
-	t.Parallel()
+	simulate(t, testALargeSnapshotFromTheOnlyVoter)
+}
+
+func testALargeSnapshotFromTheOnlyVoter(t *testing.T) {
 	const delay = 2 * time.Second
 	var opened atomic.Int32
 	nodes := cluster(t, 2, 1, func(cfg *node.Config) {
@@ -131,7 +139,10 @@ func TestSlowALargeSnapshotFromTheOnlyVoter(t *testing.T) {
 
 // Requested replicas that never joined count neither towards a majority nor in status.
 func TestSlowCopiesThatHaveNotJoinedAreNotCounted(t *testing.T) {
-	t.Parallel()
+	simulate(t, testCopiesThatHaveNotJoinedAreNotCounted)
+}
+
+func testCopiesThatHaveNotJoinedAreNotCounted(t *testing.T) {
 	nodes := cluster(t, 5, 0, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool { return step == "let in to bank" })
 	})
@@ -160,7 +171,10 @@ func TestSlowCopiesThatHaveNotJoinedAreNotCounted(t *testing.T) {
 // A node keeps forwarding requests until its new replica has caught up. Otherwise requests would
 // wait for the replica, possibly until their deadline.
 func TestSlowNodeAnswersWhileItsReplicaJoins(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNodeAnswersWhileItsReplicaJoins)
+}
+
+func testNodeAnswersWhileItsReplicaJoins(t *testing.T) {
 	var closed atomic.Bool
 	closed.Store(true)
 	opened := make(chan struct{})
@@ -198,7 +212,10 @@ func TestSlowNodeAnswersWhileItsReplicaJoins(t *testing.T) {
 // A restarted node gets forwarded requests before it has opened its replicas. The forwarder must
 // retry, here at the same node, because no other has a replica.
 func TestANodeThatOpensItsCopyIsAskedAgain(t *testing.T) {
-	t.Parallel()
+	simulate(t, testANodeThatOpensItsCopyIsAskedAgain)
+}
+
+func testANodeThatOpensItsCopyIsAskedAgain(t *testing.T) {
 	nodes := cluster(t, 3, 1)
 	n1, n2 := nodes[0], nodes[1]
 	n1.stop()

@@ -20,7 +20,10 @@ import (
 // A replaced replica keeps its data in place while it still has a vote, because the entries that it
 // voted for may exist nowhere else.
 func TestSlowACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
-	t.Parallel()
+	simulate(t, testACopyThatIsAwayKeepsItsDataWhileItHasItsVote)
+}
+
+func testACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
 	var held, met atomic.Bool
 	held.Store(true)
 	nodes := serving(t, func(step string) bool {
@@ -51,7 +54,10 @@ func TestSlowACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
 // A drained node's replica of the catalog stops only after it has lost its vote. Otherwise four
 // members would need three votes, and the loss of one more node would stop the catalog.
 func TestSlowADrainedVoterNeverCountsWithoutVoting(t *testing.T) {
-	t.Parallel()
+	simulate(t, testADrainedVoterNeverCountsWithoutVoting)
+}
+
+func testADrainedVoterNeverCountsWithoutVoting(t *testing.T) {
 	var drained atomic.Value
 	var steps atomic.Int32
 	nodes := cluster(t, 4, 1, func(cfg *node.Config) {
@@ -88,7 +94,10 @@ func TestSlowADrainedVoterNeverCountsWithoutVoting(t *testing.T) {
 // A removal that was safe when requested waits if it has become unsafe. The replica keeps voting
 // while the group needs it for a majority.
 func TestSlowACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
-	t.Parallel()
+	simulate(t, testACopyStaysWhileTheGroupNeedsIt)
+}
+
+func testACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
 	var held atomic.Bool
 	var asked atomic.Int32
 	held.Store(true)
@@ -124,7 +133,10 @@ func TestSlowACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
 // During a rolling upgrade, an older node may find a catalog row that it can't read. It must not
 // act on that row, and above all must not remove a replica. An unreadable task affects no other.
 func TestSlowUnreadableCatalogRemovesNoReplica(t *testing.T) {
-	t.Parallel()
+	simulate(t, testUnreadableCatalogRemovesNoReplica)
+}
+
+func testUnreadableCatalogRemovesNoReplica(t *testing.T) {
 	n, seen := newMember(t, "n1"), make(unreadable)
 	n.cfg.Log = slog.New(slog.NewTextHandler(seen, nil))
 	n.start()

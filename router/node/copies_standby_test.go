@@ -48,7 +48,10 @@ func (m *member) aside() (names []string) {
 const bankCopies = "/v1/groups/bank/partitions"
 
 func TestSlowAStandbyServesReadsAndNeverVotes(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAStandbyServesReadsAndNeverVotes)
+}
+
+func testAStandbyServesReadsAndNeverVotes(t *testing.T) {
 	nodes := cluster(t, 4, 1)
 	n1, n4 := nodes[0], nodes[3]
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 7}}`)
@@ -86,7 +89,10 @@ func TestSlowAStandbyServesReadsAndNeverVotes(t *testing.T) {
 }
 
 func TestSlowCopiesArePromotedAndDemotedUnderLoad(t *testing.T) {
-	t.Parallel()
+	simulate(t, testCopiesArePromotedAndDemotedUnderLoad)
+}
+
+func testCopiesArePromotedAndDemotedUnderLoad(t *testing.T) {
 	nodes := cluster(t, 4, 3)
 	n4 := nodes[3]
 	l := startLoad(t, nodes)
@@ -105,7 +111,10 @@ func TestSlowCopiesArePromotedAndDemotedUnderLoad(t *testing.T) {
 
 // A node whose heartbeats are often late stays suspect for long, although its copy works.
 func TestSlowChangesOfCopiesEndOnASuspectNode(t *testing.T) {
-	t.Parallel()
+	simulate(t, testChangesOfCopiesEndOnASuspectNode)
+}
+
+func testChangesOfCopiesEndOnASuspectNode(t *testing.T) {
 	nodes := cluster(t, 3, 1)
 	n1, n2 := nodes[0], nodes[1]
 	n1.must("POST", bankCopies, `{"node": "n2", "kind": "standby"}`)
@@ -126,8 +135,11 @@ func TestSlowChangesOfCopiesEndOnASuspectNode(t *testing.T) {
 
 // A group that has lost all voters continues from its standby.
 func TestSlowAGroupIsRecoveredFromItsStandby(t *testing.T) {
-	t.Parallel()
-	nodes := cluster(t, 3, 1, node.QuickRecovery)
+	simulate(t, testAGroupIsRecoveredFromItsStandby)
+}
+
+func testAGroupIsRecoveredFromItsStandby(t *testing.T) {
+	nodes := cluster(t, 3, 1)
 	n2 := nodes[1]
 	n2.must("POST", bankCopies, `{"node": "n2", "kind": "standby"}`)
 	n2.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 7}}`)
@@ -140,14 +152,18 @@ func TestSlowAGroupIsRecoveredFromItsStandby(t *testing.T) {
 	n2.untilKinds("bank", "n1 n2")
 }
 
-func TestStandbysNeedTheNewestFormat(t *testing.T) {
-	t.Parallel()
+func TestStandbysNeedTheNewestFormat(t *testing.T) { simulate(t, testStandbysNeedTheNewestFormat) }
+
+func testStandbysNeedTheNewestFormat(t *testing.T) {
 	n1 := cluster(t, 2, 1, func(cfg *node.Config) { node.KnowFormat(cfg, 6) })[0]
 	n1.denies("POST", bankCopies, `{"node": "n2", "kind": "standby"}`, "lockstep cluster format 7")
 }
 
 func TestAVoterKeepsOnlyItsLastPredecessor(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAVoterKeepsOnlyItsLastPredecessor)
+}
+
+func testAVoterKeepsOnlyItsLastPredecessor(t *testing.T) {
 	m := cluster(t, 1, 1)[0]
 	for _, name := range []string{"2-10", "2-9"} { // the first group has shard 2
 		if err := os.MkdirAll(filepath.Join(m.cfg.Data, "aside", name), 0o700); err != nil {

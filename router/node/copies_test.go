@@ -18,6 +18,7 @@ import (
 	"lockstep/router/node"
 	"lockstep/router/node/timing"
 	"lockstep/testdata/bank"
+	"lockstep/txlog/sleep"
 )
 
 // load opens accounts at all nodes until it is stopped, each with its own id.
@@ -29,7 +30,15 @@ type load struct {
 	opened []string
 	done   atomic.Int64
 	gap    atomic.Int64 // longest gap between commits since the last report
+	hurry  atomic.Int64 // the clients don't pause until done has reached this
 }
+
+const (
+	// loadPause lies between a client's transactions. At full speed, simulated time would pass more slowly than real time.
+	loadPause = 40 * time.Millisecond
+	// loadBurst is the number of transactions without pauses when a step begins, because a step may be shorter than a pause.
+	loadBurst = 100
+)
 
 func startLoad(t *testing.T, nodes []*member) *load {
 	ctx, end := context.WithCancel(context.Background())
@@ -45,7 +54,7 @@ func startLoad(t *testing.T, nodes []*member) *load {
 		for i := range nodes {
 			servers = append(servers, nodes[(i+w)%len(nodes)].cfg.HTTP)
 		}
-		c, err := client.New(client.Config{Servers: servers})
+		c, err := client.New(client.Config{Servers: servers, Transport: clientTransport()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +77,9 @@ func startLoad(t *testing.T, nodes []*member) *load {
 				l.mu.Lock()
 				l.opened = append(l.opened, id)
 				l.mu.Unlock()
-				l.done.Add(1)
+				if l.done.Add(1) > l.hurry.Load() {
+					sleep.For(ctx, loadPause)
+				}
 			}
 		})
 	}
@@ -78,6 +89,9 @@ func startLoad(t *testing.T, nodes []*member) *load {
 // through logs the number of commits during f and the longest gap. It fails if there were none.
 func (l *load) through(what string, f func()) {
 	l.t.Helper()
+	paused := l.done.Load()
+	l.hurry.Store(paused + loadBurst)
+	awaits(l.t, "a client has ended its pause", func() bool { return l.done.Load() > paused })
 	before, began := l.done.Load(), time.Now()
 	l.gap.Store(0)
 	f()
@@ -138,8 +152,9 @@ func (m *member) onDisk() []string {
 
 // Replicas are added, removed and moved between groups (patent claims 6 and 7), and a group is
 // deleted. Commits continue throughout, and no acknowledged transaction is lost.
-func TestSlowCopiesComeAndGoUnderLoad(t *testing.T) {
-	t.Parallel()
+func TestSlowCopiesComeAndGoUnderLoad(t *testing.T) { simulate(t, testCopiesComeAndGoUnderLoad) }
+
+func testCopiesComeAndGoUnderLoad(t *testing.T) {
 	nodes := cluster(t, 4, 3)
 	n1, n4 := nodes[0], nodes[3]
 	l := startLoad(t, nodes)
@@ -192,8 +207,9 @@ func TestSlowCopiesComeAndGoUnderLoad(t *testing.T) {
 }
 
 // A change that would lose the quorum or the last replica is refused with the reason.
-func TestSlowRefusedChangesOfCopies(t *testing.T) {
-	t.Parallel()
+func TestSlowRefusedChangesOfCopies(t *testing.T) { simulate(t, testRefusedChangesOfCopies) }
+
+func testRefusedChangesOfCopies(t *testing.T) {
 	nodes := cluster(t, 4, 2)
 	n1 := nodes[0]
 	refused := func(method, path, body string, status int, code, text string) {
@@ -234,7 +250,10 @@ func TestSlowRefusedChangesOfCopies(t *testing.T) {
 
 // While a node opens a copy, it doesn't read the catalog. Its other loops must not spin meanwhile.
 func TestABusyNodeWaitsForChangesOfTheCatalog(t *testing.T) {
-	t.Parallel()
+	simulate(t, testABusyNodeWaitsForChangesOfTheCatalog)
+}
+
+func testABusyNodeWaitsForChangesOfTheCatalog(t *testing.T) {
 	var rounds atomic.Int64
 	var opening atomic.Bool
 	opened := make(chan struct{})
@@ -267,8 +286,9 @@ func TestABusyNodeWaitsForChangesOfTheCatalog(t *testing.T) {
 
 // Policies for the task "copy" place the replicas of a new group and those moved by a drain. A
 // refusal names the policy.
-func TestSlowNewCopiesGoByPolicy(t *testing.T) {
-	t.Parallel()
+func TestSlowNewCopiesGoByPolicy(t *testing.T) { simulate(t, testNewCopiesGoByPolicy) }
+
+func testNewCopiesGoByPolicy(t *testing.T) {
 	nodes := cluster(t, 4, 0)
 	n1 := nodes[0]
 	n1.untilStatus("all nodes are there", func(s *api.ClusterStatus) bool { // they are ready, but their heartbeats may not have arrived
@@ -300,8 +320,9 @@ func TestSlowNewCopiesGoByPolicy(t *testing.T) {
 
 // Patent, paragraph 35: queries go to any replica. A node without a replica spreads reads
 // over those that have one; when one of them stops, none is refused.
-func TestSlowReadsOutliveACopy(t *testing.T) {
-	t.Parallel()
+func TestSlowReadsOutliveACopy(t *testing.T) { simulate(t, testReadsOutliveACopy) }
+
+func testReadsOutliveACopy(t *testing.T) {
 	nodes := three(t)
 	nodes[0].must("POST", "/v1/groups", `{"name": "pair", "nodes": ["n2", "n3"]}`)
 	nodes[0].must("PUT", "/v1/groups/pair/schema", "tables: {notes: {columns: {id: {type: int}}, key: [id]}}")
@@ -343,8 +364,11 @@ func TestSlowReadsOutliveACopy(t *testing.T) {
 // A replica reopened in the same process must generate new ids. With a reused id, a transaction
 // would be acknowledged without being executed.
 func TestACopyThatComesBackExecutesWhatItAcknowledges(t *testing.T) {
-	t.Parallel()
-	nodes := sharedCluster(t, 3, 3)
+	simulate(t, testACopyThatComesBackExecutesWhatItAcknowledges)
+}
+
+func testACopyThatComesBackExecutesWhatItAcknowledges(t *testing.T) {
+	nodes := cluster(t, 3, 3)
 	group := nodes[0].bankPath()
 	n1, n2 := nodes[0], nodes[1]
 	n1.must("POST", group+"/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 0}}`)

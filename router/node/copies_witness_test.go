@@ -62,7 +62,9 @@ func checkWitnessRefusals(m *member) {
 // With last_copy=serve, witnesses replace failed replicas, so the last one still accepts updates
 // (patent, paragraphs 35 and 36). A returning replica sets its old data aside and rejoins with a
 // new replica id. Once it has caught up, the witness is removed.
-func TestSlowDownToTheLastCopy(t *testing.T) {
+func TestSlowDownToTheLastCopy(t *testing.T) { simulate(t, testDownToTheLastCopy) }
+
+func testDownToTheLastCopy(t *testing.T) {
 	nodes := serving(t, nil)
 	n1, n2, n3, n4 := nodes[0], nodes[1], nodes[2], nodes[3]
 	l := startLoad(t, []*member{n1, n4, nodes[4]})
@@ -112,7 +114,10 @@ func TestSlowDownToTheLastCopy(t *testing.T) {
 
 // Every step is repeatable. The primary stops before each one, and another primary resumes.
 func TestSlowDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
-	t.Parallel()
+	simulate(t, testDownToTheLastCopyWithStepsThatAreBrokenOff)
+}
+
+func testDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 	var at atomic.Pointer[string]
 	var mu sync.Mutex
 	met := map[string]bool{}
@@ -174,7 +179,10 @@ func TestSlowDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 }
 
 func TestSettingsOfTheLastCopyAreChecked(t *testing.T) {
-	t.Parallel()
+	simulate(t, testSettingsOfTheLastCopyAreChecked)
+}
+
+func testSettingsOfTheLastCopyAreChecked(t *testing.T) {
 	n1 := cluster(t, 1, 0)[0]
 	for _, settings := range []string{`{"last_copy": "go"}`, `{"last_copy": "serve", "replace_after": "1ms"}`} {
 		if status, _, text := n1.ask("POST", "/v1/groups", "application/json", []byte(`{"name": "bank", "copies": 1, "settings": `+settings+`}`)); status != 422 {
@@ -185,7 +193,10 @@ func TestSettingsOfTheLastCopyAreChecked(t *testing.T) {
 
 // The node still votes in its other groups, and keeps its entry in the catalog up to date.
 func TestSlowABrokenCopyOrWitnessHarmsNoOtherGroup(t *testing.T) {
-	t.Parallel()
+	simulate(t, testABrokenCopyOrWitnessHarmsNoOtherGroup)
+}
+
+func testABrokenCopyOrWitnessHarmsNoOtherGroup(t *testing.T) {
 	nodes := cluster(t, 4, 0)
 	n1, n4 := nodes[0], nodes[3]
 	n1.must("POST", "/v1/groups", `{"name": "locked", "nodes": ["n4"]}`)
@@ -271,7 +282,7 @@ func TestSlowAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
 				})
 			}},
 	} {
-		t.Run(k.name, func(t *testing.T) {
+		simulateCase(t, k.name, func(t *testing.T) {
 			nodes := lastLost(t, k.halt, k.before)
 			n2, n4 := nodes[1], nodes[3]
 			for _, m := range nodes[1:3] {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/node/internal/simkit"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/ports"
 	"lockstep/txlog/testkit/wait"
@@ -29,6 +31,9 @@ type member struct {
 func (m *member) bankPath() string { return "/v1/groups/" + m.bank }
 
 func freeAddress(t *testing.T) string {
+	if simulated != nil {
+		return simulated.freeAddress()
+	}
 	port, err := ports.Hold(t)
 	if err != nil {
 		t.Fatal(err)
@@ -36,11 +41,17 @@ func freeAddress(t *testing.T) string {
 	return ports.Address(port)
 }
 
-// localConfig describes a node on free ports, with its data below dir. It begins a cluster unless it joins one.
-func localConfig(name, dir string, join ...string) (cfg node.Config, err error) {
-	cfg = node.Defaults()
+// baseConfig describes a node with its data below dir. It begins a cluster unless it joins one.
+func baseConfig(name, dir string, join ...string) node.Config {
+	cfg := node.Defaults()
 	cfg.Name, cfg.Data = name, filepath.Join(dir, name)
 	cfg.Bootstrap, cfg.Join = len(join) == 0, join
+	return cfg
+}
+
+// localConfig is baseConfig with free ports of the real machine.
+func localConfig(name, dir string, join ...string) (cfg node.Config, err error) {
+	cfg = baseConfig(name, dir, join...)
 	if cfg.HTTP, err = ports.TakeAddress(); err != nil {
 		return cfg, err
 	}
@@ -49,12 +60,14 @@ func localConfig(name, dir string, join ...string) (cfg node.Config, err error) 
 }
 
 func newMember(t *testing.T, name string, join ...string) *member {
-	cfg, err := localConfig(name, t.TempDir(), join...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cfg := baseConfig(name, t.TempDir(), join...)
 	cfg.HTTP, cfg.Raft = freeAddress(t), freeAddress(t) // held while the node is down
-	node.Patient(&cfg)
+	if simulated != nil {
+		cfg.Sockets = simulated.newProcess()
+		cfg.Log = slog.New(slog.NewTextHandler(&simulated.log, nil))
+	} else {
+		node.Patient(&cfg)
+	}
 	node.EndsWith(&cfg, t.Context())
 	node.Disk(&cfg, func() (free, total uint64) { return 50 << 30, 100 << 30 }) // a fuller one would be a trouble in status
 	return &member{t: t, cfg: cfg, bank: "bank"}
@@ -62,6 +75,10 @@ func newMember(t *testing.T, name string, join ...string) *member {
 
 func (m *member) start() {
 	m.t.Helper()
+	if simulated != nil {
+		// A restart may take no time, so the client may not have noticed yet that its connection has ended.
+		http.DefaultClient.CloseIdleConnections()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	n, err := node.Start(ctx, m.cfg)
@@ -98,16 +115,13 @@ func (m *member) refused() error {
 	return err
 }
 
-// refusedByAPeer is refused for a cause that only another node knows. A start goes on without a slow answer.
-func (m *member) refusedByAPeer() error {
-	m.t.Helper()
-	m.cfg.Overrides.GreetWait = patience
-	return m.refused()
-}
-
 // crash stops a node abruptly: nothing is handed over or flushed.
 func (m *member) crash() {
 	m.t.Helper()
+	if process, ok := m.cfg.Sockets.(*simkit.Host); ok {
+		process.Kill()
+		m.cfg.Sockets = simulated.newProcess()
+	}
 	m.Node.Crash()
 	m.Node = nil
 }

@@ -90,9 +90,10 @@ func wantFinal(t *testing.T, err error, parts ...string) {
 }
 
 // All nodes are put back to copies, and that of n1 is the newest. The others must not outvote it.
-func TestSlowOldFoldersHelpToLoseNothing(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, node.QuickRecovery)
+func TestSlowOldFoldersHelpToLoseNothing(t *testing.T) { simulate(t, testOldFoldersHelpToLoseNothing) }
+
+func testOldFoldersHelpToLoseNothing(t *testing.T) {
+	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	old := map[*member]string{}
 	for _, m := range nodes[1:] {
@@ -131,8 +132,9 @@ func TestSlowOldFoldersHelpToLoseNothing(t *testing.T) {
 }
 
 // A wrong digit in what n1 remembers doesn't stop n2, and n3 keeps its data without the file.
-func TestSlowDamagedRunsStopNoNode(t *testing.T) {
-	t.Parallel()
+func TestSlowDamagedRunsStopNoNode(t *testing.T) { simulate(t, testDamagedRunsStopNoNode) }
+
+func testDamagedRunsStopNoNode(t *testing.T) {
 	nodes := three(t)
 	n1, n3 := nodes[0], nodes[2]
 	path := filepath.Join(n1.cfg.Data, "runs.json")
@@ -164,8 +166,7 @@ func TestSlowDamagedRunsStopNoNode(t *testing.T) {
 func TestSlowACodeAcceptsOneLoss(t *testing.T) {
 	t.Parallel()
 	for _, format := range []uint32{engine.FormatUpkeep - 1, engine.FormatUpkeep} {
-		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, fmt.Sprint("format ", format), func(t *testing.T) {
 			n1 := cluster(t, 1, 1, func(cfg *node.Config) { node.KnowFormat(cfg, format) })[0]
 			n1.openAccount("kept")
 			n1.stop()
@@ -196,7 +197,10 @@ func TestSlowACodeAcceptsOneLoss(t *testing.T) {
 
 // Before format 8 only the catalog knows the peers.
 func TestSlowANodeWithPeersIsOfferedNoSalvage(t *testing.T) {
-	t.Parallel()
+	simulate(t, testANodeWithPeersIsOfferedNoSalvage)
+}
+
+func testANodeWithPeersIsOfferedNoSalvage(t *testing.T) {
 	nodes := cluster(t, 2, 0, func(cfg *node.Config) { node.KnowFormat(cfg, engine.FormatUpkeep-1) })
 	n1, n2 := nodes[0], nodes[1]
 	each(nodes, (*member).stop)
@@ -215,8 +219,9 @@ func TestSlowANodeWithPeersIsOfferedNoSalvage(t *testing.T) {
 }
 
 // Two clusters have used the same addresses, and n2 gets its folder from the wrong one.
-func TestSlowAFolderOfAnotherClusterEnds(t *testing.T) {
-	t.Parallel()
+func TestSlowAFolderOfAnotherClusterEnds(t *testing.T) { simulate(t, testAFolderOfAnotherClusterEnds) }
+
+func testAFolderOfAnotherClusterEnds(t *testing.T) {
 	nodes := cluster(t, 2, 0)
 	n1, n2 := nodes[0], nodes[1]
 	n2.awaitFormat(engine.NewestFormat)
@@ -229,7 +234,7 @@ func TestSlowAFolderOfAnotherClusterEnds(t *testing.T) {
 	}
 	n2.stop()
 	n2.cfg.Data = former
-	wantFinal(t, n2.refusedByAPeer(), "belongs to cluster")
+	wantFinal(t, n2.refused(), "belongs to cluster")
 	for _, x := range n1.Troubles() {
 		if strings.Contains(x.Affects, "second cluster") {
 			t.Errorf("the healthy node is blamed: %+v", x)
@@ -239,7 +244,10 @@ func TestSlowAFolderOfAnotherClusterEnds(t *testing.T) {
 
 // A clone ends before it disturbs the original. A folder that was moved while its node was stopped just works.
 func TestSlowACloneEndsAndAMovedFolderRuns(t *testing.T) {
-	t.Parallel()
+	simulate(t, testACloneEndsAndAMovedFolderRuns)
+}
+
+func testACloneEndsAndAMovedFolderRuns(t *testing.T) {
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n1.stop()
@@ -249,7 +257,7 @@ func TestSlowACloneEndsAndAMovedFolderRuns(t *testing.T) {
 	n1.cfg.Data = n1.copyOfFolder()
 	n1.start()
 	n1.awaitReady()
-	err := clone.refusedByAPeer()
+	err := clone.refused()
 	wantFinal(t, err, "is a clone", n1.cfg.Raft)
 	if strings.Contains(err.Error(), "--replace") {
 		t.Errorf("the original would be replaced: %v", err)
@@ -259,8 +267,9 @@ func TestSlowACloneEndsAndAMovedFolderRuns(t *testing.T) {
 	n2.untilStatus("nothing is wrong", func(s *api.ClusterStatus) bool { return len(s.Troubles) == 0 })
 }
 
-func TestSlowTheFirstNodeLosesItsFolder(t *testing.T) {
-	t.Parallel()
+func TestSlowTheFirstNodeLosesItsFolder(t *testing.T) { simulate(t, testTheFirstNodeLosesItsFolder) }
+
+func testTheFirstNodeLosesItsFolder(t *testing.T) {
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n1.openAccount("kept")
@@ -311,8 +320,9 @@ func TestSlowTheFirstNodeLosesItsFolder(t *testing.T) {
 }
 
 // The other node has no majority alone, so the remedy begins with a recovery.
-func TestSlowOneOfTwoNodesIsDamaged(t *testing.T) {
-	t.Parallel()
+func TestSlowOneOfTwoNodesIsDamaged(t *testing.T) { simulate(t, testOneOfTwoNodesIsDamaged) }
+
+func testOneOfTwoNodesIsDamaged(t *testing.T) {
 	nodes := cluster(t, 2, 2)
 	n1, n2 := nodes[0], nodes[1]
 	n1.untilStatus("both vote", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 2 })
@@ -330,7 +340,10 @@ func TestSlowOneOfTwoNodesIsDamaged(t *testing.T) {
 }
 
 func TestSlowTheStatusNamesARefusedCertificate(t *testing.T) {
-	t.Parallel()
+	simulate(t, testTheStatusNamesARefusedCertificate)
+}
+
+func testTheStatusNamesARefusedCertificate(t *testing.T) {
 	ours, theirs := newAuthority(t), newAuthority(t)
 	use := func(m *member, f cert.Files) {
 		m.cfg.Security = config.Security{CACert: f.CA, Cert: f.Cert, Key: f.Key}

@@ -39,8 +39,9 @@ func TestClusterGrowsAndRestarts(t *testing.T) {
 }
 
 // A data folder must be complete, belong to this node and cluster, and not be in use.
-func TestFoldersThatAreNotUsed(t *testing.T) {
-	t.Parallel()
+func TestFoldersThatAreNotUsed(t *testing.T) { simulate(t, testFoldersThatAreNotUsed) }
+
+func testFoldersThatAreNotUsed(t *testing.T) {
 	n1 := newMember(t, "n1")
 	n1.start()
 	n1.awaitReady()
@@ -66,7 +67,7 @@ func TestFoldersThatAreNotUsed(t *testing.T) {
 	other.start()
 	foreign := &member{t: t, cfg: n2.cfg}
 	foreign.cfg.Join = []string{other.cfg.Raft}
-	if err := foreign.refusedByAPeer(); !strings.Contains(err.Error(), "another") {
+	if err := foreign.refused(); !strings.Contains(err.Error(), "another") {
 		t.Errorf("another cluster's folder: %v", err)
 	}
 	renamed := &member{t: t, cfg: n2.cfg}
@@ -103,7 +104,10 @@ func TestStopRightAfterStart(t *testing.T) {
 
 // The search after a recovery and a scheduled verify wait minutes for their entries.
 func TestSlowAStopDoesNotWaitForAGroupWithoutAMajority(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAStopDoesNotWaitForAGroupWithoutAMajority)
+}
+
+func testAStopDoesNotWaitForAGroupWithoutAMajority(t *testing.T) {
 	nodes := three(t)
 	nodes[0].stop()
 	nodes[1].stop()

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -18,8 +17,9 @@ import (
 
 // A node is drained, undrained, removed, and added again with the same name and an empty disk.
 // Commits continue throughout, and no acknowledged transaction is lost.
-func TestSlowNodesLeaveUnderLoad(t *testing.T) {
-	t.Parallel()
+func TestSlowNodesLeaveUnderLoad(t *testing.T) { simulate(t, testNodesLeaveUnderLoad) }
+
+func testNodesLeaveUnderLoad(t *testing.T) {
 	nodes := cluster(t, 4, 3)
 	n1, n2 := nodes[0], nodes[1]
 	l := startLoad(t, nodes[1:])
@@ -74,8 +74,9 @@ func TestSlowNodesLeaveUnderLoad(t *testing.T) {
 
 // Either of two nodes can be removed. The other continues alone with the catalog, even if it is
 // killed immediately.
-func TestSlowOneOfTwoNodesIsRemoved(t *testing.T) {
-	t.Parallel()
+func TestSlowOneOfTwoNodesIsRemoved(t *testing.T) { simulate(t, testOneOfTwoNodesIsRemoved) }
+
+func testOneOfTwoNodesIsRemoved(t *testing.T) {
 	nodes := cluster(t, 2, 2)
 	n1, n2 := nodes[0], nodes[1]
 	n1.must("DELETE", "/v1/nodes/n2?force=true", "")
@@ -91,8 +92,9 @@ func TestSlowOneOfTwoNodesIsRemoved(t *testing.T) {
 
 // One command replaces a node, alive or dead. A node that lost its disk gets its name and replicas
 // back.
-func TestSlowReplacedNodes(t *testing.T) {
-	t.Parallel()
+func TestSlowReplacedNodes(t *testing.T) { simulate(t, testReplacedNodes) }
+
+func testReplacedNodes(t *testing.T) {
 	nodes := cluster(t, 5, 3)
 	n1, n2, n3, n4, n5 := nodes[0], nodes[1], nodes[2], nodes[3], nodes[4]
 	l := startLoad(t, []*member{n1, n5})
@@ -145,8 +147,9 @@ func (m *member) nodeNames() []string {
 }
 
 // An operator dedicates a node to one group and labels it.
-func TestSlowDedicatedNodesAndLabels(t *testing.T) {
-	t.Parallel()
+func TestSlowDedicatedNodesAndLabels(t *testing.T) { simulate(t, testDedicatedNodesAndLabels) }
+
+func testDedicatedNodesAndLabels(t *testing.T) {
 	nodes := cluster(t, 4, 2)
 	n1 := nodes[0]
 	if status, _, text := n1.ask("PATCH", "/v1/nodes/n3", "application/json", []byte(`{"dedicated": "orders"}`)); status != 404 || !strings.Contains(text, `"code":"unknown_group"`) || !strings.Contains(text, "lockstep group create orders") {
@@ -184,8 +187,9 @@ func TestSlowDedicatedNodesAndLabels(t *testing.T) {
 }
 
 // Joining needs a token if the cluster started with one, or one was created later.
-func TestJoinTokens(t *testing.T) {
-	t.Parallel()
+func TestJoinTokens(t *testing.T) { simulate(t, testJoinTokens) }
+
+func testJoinTokens(t *testing.T) {
 	const token = "a token that nobody guesses"
 	n1 := newMember(t, "n1")
 	n1.cfg.JoinToken = token
@@ -233,9 +237,10 @@ func TestJoinTokens(t *testing.T) {
 }
 
 // The catalog has up to five voters. An absent voter is replaced, and returns without a vote.
-func TestSlowCatalogVotersAreReplaced(t *testing.T) {
-	t.Parallel()
-	nodes := cluster(t, 7, 1, func(cfg *node.Config) { node.VoterPatience(cfg, time.Second) })
+func TestSlowCatalogVotersAreReplaced(t *testing.T) { simulate(t, testCatalogVotersAreReplaced) }
+
+func testCatalogVotersAreReplaced(t *testing.T) {
+	nodes := cluster(t, 7, 1)
 	n1 := nodes[0]
 	voters := func() (names []string) {
 		for _, name := range n1.nodeNames() {
@@ -289,8 +294,11 @@ func TestSlowCatalogVotersAreReplaced(t *testing.T) {
 
 // A joining node takes a dead voter's vote instead of adding a fourth, so it may fail too.
 func TestANewcomerGetsTheVoteOfADeadNode(t *testing.T) {
-	t.Parallel()
-	nodes := cluster(t, 3, 1, func(cfg *node.Config) { node.VoterPatience(cfg, time.Second) })
+	simulate(t, testANewcomerGetsTheVoteOfADeadNode)
+}
+
+func testANewcomerGetsTheVoteOfADeadNode(t *testing.T) {
+	nodes := cluster(t, 3, 1)
 	n1 := nodes[0]
 	awaits(t, "three vote", func() bool { return n1.node("n2").Catalog != "follower" && n1.node("n3").Catalog != "follower" })
 	nodes[2].crash()

@@ -28,8 +28,11 @@ func (m *member) recoverCatalog() (p api.RecoveryPlan) {
 // In a cluster of three, the catalog loses its majority together with the group, and must be
 // recovered first.
 func TestSlowAClusterIsRecoveredFromItsLastNode(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, node.QuickRecovery)
+	simulate(t, testAClusterIsRecoveredFromItsLastNode)
+}
+
+func testAClusterIsRecoveredFromItsLastNode(t *testing.T) {
+	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n3.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	n1.until("n1 has all", func(g api.GroupStatus) bool { return partitionOf(g, "n1").Revision >= g.Revision && g.Revision > 1 })
@@ -75,8 +78,11 @@ func TestSlowAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 // The lost nodes return together as a majority of the old catalog. They must learn of the new one
 // before they act. A node that stayed up follows the new one too.
 func TestSlowReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
-	t.Parallel()
-	nodes := cluster(t, 5, 0, node.QuickRecovery)
+	simulate(t, testReturningNodesFollowTheRecoveredCatalog)
+}
+
+func testReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
+	nodes := cluster(t, 5, 0)
 	n4, n5 := nodes[3], nodes[4]
 	n5.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	n5.must("PUT", "/v1/groups/bank/schema", bank.Schema)
@@ -110,8 +116,9 @@ func TestSlowReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
 }
 
 // Every step is repeatable. The node stops before each one and resumes after a restart.
-func TestSlowInterruptedCatalogRecovery(t *testing.T) {
-	t.Parallel()
+func TestSlowInterruptedCatalogRecovery(t *testing.T) { simulate(t, testInterruptedCatalogRecovery) }
+
+func testInterruptedCatalogRecovery(t *testing.T) {
 	var at atomic.Pointer[string]
 	var met atomic.Int64
 	halt := func(step string) {
@@ -119,7 +126,7 @@ func TestSlowInterruptedCatalogRecovery(t *testing.T) {
 		met.Store(0)
 	}
 	halt("tail of system")
-	nodes := cluster(t, 2, 1, node.QuickRecovery, func(cfg *node.Config) {
+	nodes := cluster(t, 2, 1, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool {
 			if step != *at.Load() {
 				return false

@@ -31,7 +31,7 @@ type absence struct {
 
 func newAbsence(t *testing.T, format uint32, tunes ...func(*node.Config)) *absence {
 	a := &absence{t: t}
-	nodes := three(t, node.QuickRecovery, func(cfg *node.Config) {
+	nodes := three(t, func(cfg *node.Config) {
 		cfg.Overrides.SnapshotEntries, cfg.CheckEvery = 50, time.Hour // no verdict finds the difference
 		node.KnowFormat(cfg, format)
 		halts := a.of(cfg.Name)
@@ -263,8 +263,7 @@ func TestSlowAnOutvotedCopyIsKept(t *testing.T) {
 		"after a recovery in format 7": {7, 1, 3, (*absence).recover},
 		"removed after a recovery":     {8, 1, 2, func(a *absence) { a.recover(); a.removeCopies() }},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, name, func(t *testing.T) {
 			a := newAbsence(t, uint32(test.format))
 			n1, n3 := a.n1, a.n3
 			a.outvote(uint64(test.ahead))
@@ -300,8 +299,7 @@ func TestSlowAHealthyCopyThatWasAwayIsNotKept(t *testing.T) {
 		"without an answer": (*absence).returnUnanswered,
 	} {
 		for _, format := range []uint32{7, 8} {
-			t.Run(fmt.Sprint(name, " in format ", format), func(t *testing.T) {
-				t.Parallel()
+			simulateCase(t, fmt.Sprint(name, " in format ", format), func(t *testing.T) {
 				a := newAbsence(t, format)
 				a.n1.crash()
 				a.write(a.n3, "new", 1)
@@ -322,8 +320,9 @@ func TestSlowAHealthyCopyThatWasAwayIsNotKept(t *testing.T) {
 }
 
 // Its timeline ends where it halts, and so says nothing about the rest of its log.
-func TestSlowAFormerCopyThatHaltsIsKept(t *testing.T) {
-	t.Parallel()
+func TestSlowAFormerCopyThatHaltsIsKept(t *testing.T) { simulate(t, testAFormerCopyThatHaltsIsKept) }
+
+func testAFormerCopyThatHaltsIsKept(t *testing.T) {
 	a := newAbsence(t, engine.FormatUpkeep, uncompacted)
 	n1, state := a.n1, a.n1.CopyFolder("bank")
 	n1.stop()
@@ -349,7 +348,10 @@ func TestSlowAFormerCopyThatHaltsIsKept(t *testing.T) {
 
 // An operator may wipe the disk once a removal is done.
 func TestSlowARemovalWaitsUntilTheCopyIsCompared(t *testing.T) {
-	t.Parallel()
+	simulate(t, testARemovalWaitsUntilTheCopyIsCompared)
+}
+
+func testARemovalWaitsUntilTheCopyIsCompared(t *testing.T) {
 	a := newAbsence(t, engine.FormatUpkeep)
 	a.at("vouch for")
 	a.n1.must("DELETE", bankCopies+"/n3?wait=false", "")
@@ -367,7 +369,10 @@ func TestSlowARemovalWaitsUntilTheCopyIsCompared(t *testing.T) {
 
 // n1 remembers later runs of n2, and so stops it. Each of the two others then has something of its own.
 func TestSlowAWitnessStopsTheOldFolderThatHasOutvotedIt(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAWitnessStopsTheOldFolderThatHasOutvotedIt)
+}
+
+func testAWitnessStopsTheOldFolderThatHasOutvotedIt(t *testing.T) {
 	a := newAbsence(t, engine.FormatUpkeep, uncompacted) // no snapshot comes first
 	n1, n2, n3 := a.n1, a.n2, a.n3
 	folder := filepath.Base(n1.CopyFolder("bank"))

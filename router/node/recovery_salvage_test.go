@@ -47,9 +47,10 @@ func leftBehind(nodes []*member, meanwhile func()) {
 	n3.recoverCatalog()
 }
 
-func TestSlowWhatARecoveryLostIsSalvaged(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, node.QuickRecovery)
+func TestSlowWhatARecoveryLostIsSalvaged(t *testing.T) { simulate(t, testWhatARecoveryLostIsSalvaged) }
+
+func testWhatARecoveryLostIsSalvaged(t *testing.T) {
+	nodes := three(t)
 	n1, n3 := nodes[0], nodes[2]
 	n1.must("POST", "/v1/groups", `{"name": "moved", "nodes": ["n2"]}`)
 	n1.must("PUT", "/v1/groups/moved/schema", `{"topics": {"jobs": {}}}`)
@@ -90,10 +91,11 @@ func TestSlowWhatARecoveryLostIsSalvaged(t *testing.T) {
 	}
 }
 
-func TestSlowLostRevocationsTakeEffect(t *testing.T) {
-	t.Parallel()
+func TestSlowLostRevocationsTakeEffect(t *testing.T) { simulate(t, testLostRevocationsTakeEffect) }
+
+func testLostRevocationsTakeEffect(t *testing.T) {
 	var halted atomic.Int32 // 1: it halts after the tokens, 2: it got there
-	nodes := three(t, node.QuickRecovery, func(cfg *node.Config) {
+	nodes := three(t, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool {
 			return step == "revoke again in counters" && (halted.CompareAndSwap(1, 2) || halted.Load() == 2)
 		})

@@ -77,7 +77,10 @@ func (m *member) rebuild(group string) {
 // rebuilds the group from the best surviving replica, and is audited. Revisions and epochs skip a
 // million, and tasks are reassigned.
 func TestSlowAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAGroupIsRecoveredFromTheCopyThatIsLeft)
+}
+
+func testAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	nodes, n4 := lost(t)
 	n1, n5 := nodes[0], nodes[4]
 	eventually(t, func() error { // n4 may need an election timeout to notice
@@ -135,7 +138,10 @@ func TestSlowAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 
 // A copy that can't be opened is neither passed over, nor does it keep the node's other copies closed.
 func TestSlowARecoveryWaitsForACopyThatIsNotOpen(t *testing.T) {
-	t.Parallel()
+	simulate(t, testARecoveryWaitsForACopyThatIsNotOpen)
+}
+
+func testARecoveryWaitsForACopyThatIsNotOpen(t *testing.T) {
 	nodes, n4 := lost(t)
 	n1 := nodes[0]
 	folders, err := filepath.Glob(filepath.Join(n4.cfg.Data, "groups", "*"))
@@ -169,13 +175,14 @@ func TestSlowARecoveryWaitsForACopyThatIsNotOpen(t *testing.T) {
 }
 
 // Every step is repeatable. The replica's node stops before each one and resumes after a restart.
-func TestSlowInterruptedRecovery(t *testing.T) {
-	t.Parallel()
+func TestSlowInterruptedRecovery(t *testing.T) { simulate(t, testInterruptedRecovery) }
+
+func testInterruptedRecovery(t *testing.T) {
 	var at atomic.Pointer[string]
 	var met atomic.Int64
 	none := ""
 	at.Store(&none)
-	nodes, n4 := lost(t, node.QuickRecovery, func(cfg *node.Config) {
+	nodes, n4 := lost(t, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool {
 			if stop := *at.Load(); stop == "" || step != stop {
 				return false
@@ -214,10 +221,13 @@ func TestSlowInterruptedRecovery(t *testing.T) {
 // The best surviving replica keeps the group, even if it was about to leave. Another leaving
 // replica sets its data aside.
 func TestSlowAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAGroupIsRecoveredFromACopyThatWasLeaving)
+}
+
+func testAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 	var held atomic.Bool
 	held.Store(true)
-	nodes := cluster(t, 5, 0, node.QuickRecovery, func(cfg *node.Config) {
+	nodes := cluster(t, 5, 0, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool { return step == "take out of bank" && held.Load() })
 	})
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
@@ -261,8 +271,11 @@ func TestSlowAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 
 // A node that knows of a recovery never reopens the old shard, even if its catalog is older.
 func TestSlowOldShardIsNotReopenedAfterRecovery(t *testing.T) {
-	t.Parallel()
-	nodes := cluster(t, 3, 0, node.QuickRecovery)
+	simulate(t, testOldShardIsNotReopenedAfterRecovery)
+}
+
+func testOldShardIsNotReopenedAfterRecovery(t *testing.T) {
+	nodes := cluster(t, 3, 0)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n2", "n3"]}`)
 	name, _, _ := strings.Cut(filepath.Base(n2.CopyFolder("bank")), "-")
@@ -289,7 +302,10 @@ func TestSlowOldShardIsNotReopenedAfterRecovery(t *testing.T) {
 
 // The plan's replica has handed its data to a successor, so nothing could be rebuilt from it.
 func TestSlowARecoveryIsRefusedIfItsSourceWasDemotedSinceThePlan(t *testing.T) {
-	t.Parallel()
+	simulate(t, testARecoveryIsRefusedIfItsSourceWasDemotedSinceThePlan)
+}
+
+func testARecoveryIsRefusedIfItsSourceWasDemotedSinceThePlan(t *testing.T) {
 	n1 := cluster(t, 2, 2)[0]
 	cat := n1.Catalog()
 	g, _ := cat.Group("bank")

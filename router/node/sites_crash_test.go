@@ -19,8 +19,7 @@ import (
 func TestSlowAFailoverSurvivesCrashes(t *testing.T) {
 	t.Parallel()
 	for _, step := range []string{"promise of n4", "tell n4", "order the renewal", "begin system", "record of system", "fail over bank", "move bank"} {
-		t.Run(step, func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, step, func(t *testing.T) {
 			var halting, reached atomic.Bool
 			east, west := sites(t, 2, func(cfg *node.Config) {
 				node.Halt(cfg, func(at string) bool {
@@ -60,8 +59,9 @@ func TestSlowAFailoverSurvivesCrashes(t *testing.T) {
 }
 
 // The active site is lost while a switch has moved only some votes.
-func TestSlowAFailoverEndsASwitch(t *testing.T) {
-	t.Parallel()
+func TestSlowAFailoverEndsASwitch(t *testing.T) { simulate(t, testAFailoverEndsASwitch) }
+
+func testAFailoverEndsASwitch(t *testing.T) {
 	var halting atomic.Bool
 	east, west := sites(t, 2, func(cfg *node.Config) {
 		node.Halt(cfg, func(at string) bool { return at == "take out of bank" && halting.Load() })
@@ -84,7 +84,10 @@ func TestSlowAFailoverEndsASwitch(t *testing.T) {
 
 // A node that slept through a switch has replicas that its own catalog takes for members.
 func TestSlowAFailoverIsPlannedByTheNewestCatalog(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAFailoverIsPlannedByTheNewestCatalog)
+}
+
+func testAFailoverIsPlannedByTheNewestCatalog(t *testing.T) {
 	east, west := sites(t, 3)
 	n1, n4, n6 := east[0], west[0], west[2]
 	n6.crash()
@@ -102,10 +105,11 @@ func TestSlowAFailoverIsPlannedByTheNewestCatalog(t *testing.T) {
 }
 
 // The node that a group was rebuilt on is lost before the others have copied its state.
-func TestSlowTheSourceOfAFailoverIsLost(t *testing.T) {
-	t.Parallel()
+func TestSlowTheSourceOfAFailoverIsLost(t *testing.T) { simulate(t, testTheSourceOfAFailoverIsLost) }
+
+func testTheSourceOfAFailoverIsLost(t *testing.T) {
 	var halting atomic.Bool
-	east, west := sites(t, 3, node.QuickRecovery, func(cfg *node.Config) {
+	east, west := sites(t, 3, func(cfg *node.Config) {
 		node.Halt(cfg, func(at string) bool {
 			return at == "let in to bank" && halting.Load() || at == "promise of n6" && !halting.Load()
 		})
@@ -135,7 +139,10 @@ func TestSlowTheSourceOfAFailoverIsLost(t *testing.T) {
 
 // An order that reached no majority must not stop the cluster later.
 func TestSlowAFailoverThatWasNotStoredHasNoEffect(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAFailoverThatWasNotStoredHasNoEffect)
+}
+
+func testAFailoverThatWasNotStoredHasNoEffect(t *testing.T) {
 	east, west := sites(t, 3, func(cfg *node.Config) { node.Halt(cfg, func(at string) bool { return at == "promise of n5" }) })
 	n4 := west[0]
 	each(east, (*member).crash)
@@ -153,7 +160,10 @@ func TestSlowAFailoverThatWasNotStoredHasNoEffect(t *testing.T) {
 
 // The first node has no --join, so it knows its peers only from a catalog that it can no longer read.
 func TestSlowANodeStartsAfterLosingItsVoteInTheCatalog(t *testing.T) {
-	t.Parallel()
+	simulate(t, testANodeStartsAfterLosingItsVoteInTheCatalog)
+}
+
+func testANodeStartsAfterLosingItsVoteInTheCatalog(t *testing.T) {
 	var halting atomic.Bool
 	halting.Store(true)
 	nodes := cluster(t, 4, 0, func(cfg *node.Config) {
@@ -187,7 +197,10 @@ func (s heldSnapshot) SaveSnapshot(fixed any, w io.Writer, stop <-chan struct{})
 
 // The others have left their catalog for one that they never receive. They return to it, also after a restart.
 func TestSlowTheNodeThatRebuildsTheCatalogIsLost(t *testing.T) {
-	t.Parallel()
+	simulate(t, testTheNodeThatRebuildsTheCatalogIsLost)
+}
+
+func testTheNodeThatRebuildsTheCatalogIsLost(t *testing.T) {
 	var held atomic.Bool
 	east, west := sites(t, 3, func(cfg *node.Config) {
 		cfg.Overrides.Plant = func(group string, sm txlog.StateMachine) txlog.StateMachine {

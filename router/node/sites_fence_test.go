@@ -16,7 +16,10 @@ import (
 
 // With one node in each site, no election and no message stands between a start and a write.
 func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
-	t.Parallel()
+	simulate(t, testASiteStartsWithoutItsStandby)
+}
+
+func testASiteStartsWithoutItsStandby(t *testing.T) {
 	east, west := sites(t, 1)
 	n1, n2 := east[0], west[0]
 	n2.crash()
@@ -45,7 +48,10 @@ func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
 
 // A site that is cut off stops long before the revisions of a failover, however long it runs.
 func TestSlowASiteStopsBeforeTheRevisionsOfAFailover(t *testing.T) {
-	t.Parallel()
+	simulate(t, testASiteStopsBeforeTheRevisionsOfAFailover)
+}
+
+func testASiteStopsBeforeTheRevisionsOfAFailover(t *testing.T) {
 	const headroom = 20
 	east, west := sites(t, 1, func(cfg *node.Config) { node.Headroom(cfg, headroom) })
 	n1, n2 := east[0], west[0]
@@ -89,7 +95,10 @@ func TestSlowASiteStopsBeforeTheRevisionsOfAFailover(t *testing.T) {
 }
 
 func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
-	t.Parallel()
+	simulate(t, testSingleNodesRestartWithoutTheStandby)
+}
+
+func testSingleNodesRestartWithoutTheStandby(t *testing.T) {
 	east, west := sites(t, 3)
 	each(west, (*member).crash)
 	for _, m := range east {
@@ -115,7 +124,10 @@ func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
 
 // The old site may go on from a group's mark, and from what a deleted group of a name has reached.
 func TestSlowAFailoverSkipsWhatTheOldSiteMayUse(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAFailoverSkipsWhatTheOldSiteMayUse)
+}
+
+func testAFailoverSkipsWhatTheOldSiteMayUse(t *testing.T) {
 	const mark, reached = 3 * catalog.EraGap, catalog.EraGap - 1
 	east, west := sites(t, 1)
 	n1, n2 := east[0], west[0]

@@ -144,8 +144,9 @@ func (o *oldSite) flipTables(state string) {
 	o.flip(filepath.Join(state, "*", "*.sst"), func([]byte) int { return 0 })
 }
 
-func TestSlowADamagedOldStateKeepsItsLog(t *testing.T) {
-	t.Parallel()
+func TestSlowADamagedOldStateKeepsItsLog(t *testing.T) { simulate(t, testADamagedOldStateKeepsItsLog) }
+
+func testADamagedOldStateKeepsItsLog(t *testing.T) {
 	o := loseSite(t, []string{"flushed"}, func(*member) {})
 	o.returnsWith(func() { o.flipTables(o.state) })
 	o.lists("the state is damaged", func(c api.SetAside) bool { return c.Error != "" && c.Incomplete != "" })
@@ -158,7 +159,10 @@ func TestSlowADamagedOldStateKeepsItsLog(t *testing.T) {
 }
 
 func TestSlowAnOldLogIsAppliedWhenAFaultHasPassed(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAnOldLogIsAppliedWhenAFaultHasPassed)
+}
+
+func testAnOldLogIsAppliedWhenAFaultHasPassed(t *testing.T) {
 	o := loseSite(t, []string{"flushed"}, func(*member) {})
 	obstacle := filepath.Join("v1-000001", "stuck.log") // the store fails to remove this
 	o.returnsWith(func() { o.check(os.MkdirAll(filepath.Join(o.state, obstacle, "file"), 0o700)) })
@@ -173,7 +177,10 @@ func TestSlowAnOldLogIsAppliedWhenAFaultHasPassed(t *testing.T) {
 }
 
 func TestSlowADamagedOldLogStaysUntilItIsDiscarded(t *testing.T) {
-	t.Parallel()
+	simulate(t, testADamagedOldLogStaysUntilItIsDiscarded)
+}
+
+func testADamagedOldLogStaysUntilItIsDiscarded(t *testing.T) {
 	o := loseSite(t, []string{"flushed"}, func(m *member) {
 		for i := range 4 { // so the damaged block has nothing that other groups need
 			m.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"id": "filler-%d", "params": {"text": %q}, "steps": [{"require": {"expr": "params.text != ''", "code": "empty"}}]}`, i, strings.Repeat("x", 40<<10)))
@@ -214,7 +221,10 @@ func TestSlowADamagedOldLogStaysUntilItIsDiscarded(t *testing.T) {
 
 // The state has no more than the failover kept, so only the log prevents its deletion.
 func TestSlowAnOldLogWithAGapIsNotDeleted(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAnOldLogWithAGapIsNotDeleted)
+}
+
+func testAnOldLogWithAGapIsNotDeleted(t *testing.T) {
 	o := loseSite(t, nil, func(m *member) {
 		logged := m.Follows("bank").Index
 		awaits(t, "the log is shortened", func() bool {
@@ -247,8 +257,7 @@ func TestSlowAnOldLogWithAGapIsNotDeleted(t *testing.T) {
 func TestSlowAnOldLogWithoutAStateIsApplied(t *testing.T) {
 	t.Parallel()
 	for _, folder := range []string{"empty", "missing"} {
-		t.Run(folder, func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, folder, func(t *testing.T) {
 			o := loseSite(t, []string{"flushed"}, func(*member) {})
 			if folder == "empty" {
 				o.returnsWith(func() { o.check(errors.Join(os.RemoveAll(o.state), os.Mkdir(o.state, 0o700))) })
@@ -261,7 +270,10 @@ func TestSlowAnOldLogWithoutAStateIsApplied(t *testing.T) {
 }
 
 func TestSlowAnOldStateThatHaltsIsNotComplete(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAnOldStateThatHaltsIsNotComplete)
+}
+
+func testAnOldStateThatHaltsIsNotComplete(t *testing.T) {
 	o := loseSite(t, nil, func(*member) {})
 	var mended atomic.Bool
 	o.cfg.Overrides.Trace = func(name string) func(*program.Trace) {
@@ -278,8 +290,9 @@ func TestSlowAnOldStateThatHaltsIsNotComplete(t *testing.T) {
 }
 
 // A state that has diverged takes entries without executing them, so its log must stay.
-func TestSlowAnOldLogOutlivesADivergence(t *testing.T) {
-	t.Parallel()
+func TestSlowAnOldLogOutlivesADivergence(t *testing.T) { simulate(t, testAnOldLogOutlivesADivergence) }
+
+func testAnOldLogOutlivesADivergence(t *testing.T) {
 	o := loseSite(t, nil, func(m *member) {
 		m.awaitMetric(fmt.Sprintf(`lockstep_verified_revision{digest="running",group="bank"} %d`, m.group().Revision))
 		m.openAccount("last")
@@ -294,7 +307,10 @@ func TestSlowAnOldLogOutlivesADivergence(t *testing.T) {
 
 // A replaced copy's successor had received nothing when the site was lost.
 func TestSlowAnEmptySuccessorHidesNoOldData(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAnEmptySuccessorHidesNoOldData)
+}
+
+func testAnEmptySuccessorHidesNoOldData(t *testing.T) {
 	o := loseSite(t, nil, func(*member) {})
 	shard, _, _ := strings.Cut(filepath.Base(o.state), "-")
 	o.check(os.MkdirAll(filepath.Join(o.cfg.Data, "aside", shard+"-99"), 0o700))
@@ -304,7 +320,10 @@ func TestSlowAnEmptySuccessorHidesNoOldData(t *testing.T) {
 
 // A replaced copy's successor had not caught up when the site was lost.
 func TestSlowTheFullestCopyOfANodeIsForked(t *testing.T) {
-	t.Parallel()
+	simulate(t, testTheFullestCopyOfANodeIsForked)
+}
+
+func testTheFullestCopyOfANodeIsForked(t *testing.T) {
 	o := loseSite(t, []string{"flushed"}, func(*member) {})
 	shard, _, _ := strings.Cut(filepath.Base(o.state), "-")
 	o.check(os.CopyFS(filepath.Join(o.cfg.Data, "aside", shard+"-99"), os.DirFS(o.flushed)))

@@ -49,8 +49,9 @@ func advisesSalvage(s *api.ClusterStatus) bool {
 	})
 }
 
-func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
-	t.Parallel()
+func TestSlowLostTransactionsAreSalvaged(t *testing.T) { simulate(t, testLostTransactionsAreSalvaged) }
+
+func testLostTransactionsAreSalvaged(t *testing.T) {
 	east, west := sites(t, 2)
 	n1, n2, n3 := east[0], east[1], west[0]
 	n1.must("POST", "/v1/groups", `{"name": "idle", "nodes": ["n1"]}`)
@@ -131,7 +132,10 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 }
 
 func TestSlowAFailoverThatLosesNothingLeavesNothing(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAFailoverThatLosesNothingLeavesNothing)
+}
+
+func testAFailoverThatLosesNothingLeavesNothing(t *testing.T) {
 	east, west := sites(t, 1)
 	n1, n2 := east[0], west[0]
 	n1.openAccount("a")
@@ -144,9 +148,12 @@ func TestSlowAFailoverThatLosesNothingLeavesNothing(t *testing.T) {
 }
 
 func TestSlowOldDataOutlivesTheSourceOfAFailover(t *testing.T) {
-	t.Parallel()
+	simulate(t, testOldDataOutlivesTheSourceOfAFailover)
+}
+
+func testOldDataOutlivesTheSourceOfAFailover(t *testing.T) {
 	var halting atomic.Bool
-	east, west := sites(t, 3, node.QuickRecovery, func(cfg *node.Config) {
+	east, west := sites(t, 3, func(cfg *node.Config) {
 		node.Halt(cfg, func(at string) bool { return at == "let in to bank" && halting.Load() })
 	})
 	n1, n4, n5 := east[0], west[0], west[1]
@@ -180,7 +187,10 @@ func TestSlowOldDataOutlivesTheSourceOfAFailover(t *testing.T) {
 
 // The old site may have committed other transactions than those at the end of the standby's log.
 func TestSlowRevisionsBeyondThePlanAreNotDeleted(t *testing.T) {
-	t.Parallel()
+	simulate(t, testRevisionsBeyondThePlanAreNotDeleted)
+}
+
+func testRevisionsBeyondThePlanAreNotDeleted(t *testing.T) {
 	for range 3 {
 		if failsOverWithAnUncommittedTail(t) {
 			return
@@ -216,7 +226,10 @@ func failsOverWithAnUncommittedTail(t *testing.T) (staged bool) {
 
 // The old site still has the copy that it was about to hand down. Without a catalog it can't do that.
 func TestSlowAFailoverFindsADemotedCopyThatIsNotHandedDown(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAFailoverFindsADemotedCopyThatIsNotHandedDown)
+}
+
+func testAFailoverFindsADemotedCopyThatIsNotHandedDown(t *testing.T) {
 	var h halting
 	east, west := sites(t, 1, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
 	n1, n2 := east[0], west[0]

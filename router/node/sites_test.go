@@ -138,8 +138,9 @@ func (m *member) servesNothing(why string) {
 	}
 }
 
-func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) {
-	t.Parallel()
+func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) { simulate(t, testSitesAreSwitchedUnderLoad) }
+
+func testSitesAreSwitchedUnderLoad(t *testing.T) {
 	east, west := sites(t, 3)
 	n1, n4 := east[0], west[0]
 	if got, voters := n1.kinds("bank"), n1.status().Catalog.Voters; got != "n1 n2 n3 (n4) (n5) (n6)" || !slices.Equal(voters, []string{"n1", "n2", "n3"}) {
@@ -171,8 +172,9 @@ func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) {
 	n1.must("PATCH", bankCopies+"/n4", `{"kind": "data"}`)
 }
 
-func TestSlowAStandbySiteTakesOver(t *testing.T) {
-	t.Parallel()
+func TestSlowAStandbySiteTakesOver(t *testing.T) { simulate(t, testAStandbySiteTakesOver) }
+
+func testAStandbySiteTakesOver(t *testing.T) {
 	east, west := sites(t, 3)
 	n1, n4 := east[0], west[0]
 	kept := n1.openAccount("kept")
@@ -226,7 +228,10 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 
 // Otherwise each group that clients write to would add seconds to a failover.
 func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAFailoverDoesNotWaitForWritesToTheLostSite)
+}
+
+func testAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
 	reached, resume := make(chan struct{}), make(chan struct{})
 	hold, release := sync.OnceFunc(func() { close(reached); <-resume }), sync.OnceFunc(func() { close(resume) })
 	defer release()
@@ -270,7 +275,10 @@ func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
 // that decision, so its groups must not get it, at this node or at one that has heard earlier. Likewise,
 // a restored group would have the revisions of the old era, and a stream might lack its first lines.
 func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
-	t.Parallel()
+	simulate(t, testWorkUnderWayDoesNotCrossAFailover)
+}
+
+func testWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 	reached, resume := make(chan struct{}), make(chan struct{})
 	hold, release := sync.OnceFunc(func() { close(reached); <-resume }), sync.OnceFunc(func() { close(resume) })
 	defer release()
@@ -341,7 +349,10 @@ func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 
 // A node that loses its vote gets a new replica of the catalog. A majority answers all the while.
 func TestSlowANodeSaysThatItsCatalogIsReplaced(t *testing.T) {
-	t.Parallel()
+	simulate(t, testANodeSaysThatItsCatalogIsReplaced)
+}
+
+func testANodeSaysThatItsCatalogIsReplaced(t *testing.T) {
 	var switching atomic.Bool
 	reached, resume := make(chan struct{}), make(chan struct{})
 	release := sync.OnceFunc(func() { close(resume) })
@@ -374,8 +385,9 @@ func unevenSites(t *testing.T, change ...func(*node.Config)) (n1, n2, n3 *member
 	return all[0], all[1], all[2]
 }
 
-func TestSlowVotesReturnFromASmallerSite(t *testing.T) {
-	t.Parallel()
+func TestSlowVotesReturnFromASmallerSite(t *testing.T) { simulate(t, testVotesReturnFromASmallerSite) }
+
+func testVotesReturnFromASmallerSite(t *testing.T) {
 	var halting atomic.Bool
 	n1, n2, n3 := unevenSites(t, func(cfg *node.Config) {
 		node.Halt(cfg, func(at string) bool { return at == "take out of bank" && halting.Load() })
@@ -394,7 +406,10 @@ func TestSlowVotesReturnFromASmallerSite(t *testing.T) {
 }
 
 func TestSlowAStandbysLagOutlastsAnElection(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAStandbysLagOutlastsAnElection)
+}
+
+func testAStandbysLagOutlastsAnElection(t *testing.T) {
 	const lag = time.Second
 	n1, n2, n3 := unevenSites(t)
 	n1.handOver("bank", "n1")
