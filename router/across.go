@@ -32,8 +32,8 @@ type Covers interface {
 	Cover(ctx context.Context, g coordinator.Group, who access.Who, document []byte) (api.Cover, error)
 }
 
-// resultTyper is a Covers that gives the recorded result of a document its types again.
-type resultTyper interface {
+// ResultTyper is a Covers that gives the recorded result of a document its types again.
+type ResultTyper interface {
 	TypedResult(ctx context.Context, g coordinator.Group, document, result []byte) ([]byte, error)
 }
 
@@ -141,7 +141,7 @@ func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *co
 			}
 		}
 		cover, err := a.srv.cfg.Covers.Cover(ctx, r.Parts[i].Group, a.Caller.Who(), document)
-		if typer, ok := a.srv.cfg.Covers.(resultTyper); ok && err == nil && part.As != "" && r.Finished {
+		if typer, ok := a.srv.cfg.Covers.(ResultTyper); ok && err == nil && part.As != "" && r.Finished {
 			results[i], err = typer.TypedResult(ctx, r.Parts[i].Group, document, results[i])
 		}
 		if err != nil && !errors.Is(err, driver.ErrGone) {

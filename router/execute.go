@@ -151,12 +151,9 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 	now := x.srv.cfg.Now()
 	o := engine.DraftOptions{ID: id, TimeMillis: now.UnixMilli()}
 	_, _ = rand.Read(o.Seed[:]) // it never fails
-	if rules, ok := v.(interface{ AccessPrint() uint64 }); ok {
-		o.Access = rules.AccessPrint()
-	}
-	d = v.Unguarded().Draft(o)
-	if rights, ok := v.(interface{ CertifyLookups(*engine.Draft) }); ok {
-		rights.CertifyLookups(d)
+	d, err = st.draft(o)
+	if err != nil {
+		return done, nil, err
 	}
 	done, err = x.srv.sqlPool.Evaluate(d, x.tx, sql.Options{Group: f.name, Now: now, MaxRows: uint64(x.srv.cfg.SQLMaxRows), Poll: st.poll, Access: st.access}, preview)
 	st.spend(max(done.Cost, st.spent) + rowCost)

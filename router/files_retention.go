@@ -13,8 +13,8 @@ import (
 
 // A folder's retention is a default for writers and admins, and a limit for custom roles.
 
-// retentionCapper is a Catalog that knows whether its group's format has file.AtMost.
-type retentionCapper interface{ CapsRetention() bool }
+// RetentionCapper is a Catalog that knows whether its group's format has file.AtMost.
+type RetentionCapper interface{ CapsRetention() bool }
 
 // limitedBy reports whether a folder's retention limits the caller.
 func (t *transfer) limitedBy(folder time.Duration) bool {
@@ -29,7 +29,7 @@ func (t *transfer) retention(c Catalog, step *file.Step, folder time.Duration) i
 	}
 	if step.RetainMillis == 0 && t.limitedBy(folder) {
 		// The upload may have begun with more rights, or before the folder got its retention.
-		if group, ok := c.(retentionCapper); ok && group.CapsRetention() {
+		if group, ok := c.(RetentionCapper); ok && group.CapsRetention() {
 			return file.AtMost(folder.Milliseconds())
 		}
 	}

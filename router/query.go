@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strconv"
 	"time"
 
 	"lockstep/engine/program"
@@ -26,8 +25,19 @@ const (
 	pageCost = 3000
 )
 
-// query runs a read-only document.
+// query answers a read-only document.
 func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+	result, p, schemaBound := s.runQuery(rq, f, v)
+	if p != nil {
+		return p, schemaBound
+	}
+	s.answerJSON(rq, result.document)
+	return nil, false
+}
+
+// runQuery runs the read-only document in a request's body, and sends nothing. Live queries use it too, so
+// checks and limits belong here. A problem comes as a readFunc returns it.
+func (s *Server) runQuery(rq *Request, f *localGroup, v View) (_ queryResult, p *api.Problem, schemaBound bool) {
 	o := queryOptions(rq)
 	if rq.Flag("commit_revisions", false) {
 		v.Unguarded().ShowCommitRevisions()
@@ -40,25 +50,31 @@ func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) 
 	turn.spend(a.Cost)
 	switch {
 	case err != nil:
-		return ReadFailed(err), false
+		return queryResult{}, ReadFailed(err), false
 	case refusal != nil:
-		return refusedRead(refusal)
+		p, schemaBound = refusedRead(refusal)
+		return queryResult{}, p, schemaBound
 	}
 	var explained []byte
 	if a.Trace != nil {
 		if explained, err = explanation(a.Trace, time.Since(began)); err != nil {
-			return &api.Problem{Code: "internal", Detail: err.Error()}, false
+			return queryResult{}, &api.Problem{Code: "internal", Detail: err.Error()}, false
 		}
 	}
 	if a.Abort != nil {
-		p := abortOf(a.Abort, f.name, v.Revision())
+		p = abortOf(a.Abort, f.name, v.Revision())
 		p.Explained = explained
 		placeAbort(rq, p, f, rq.body.b)
-		return p, false
+		return queryResult{}, p, false
 	}
-	out := s.getBuffer()
-	out.b = strconv.AppendUint(append(out.b, `{"revision":`...), v.Revision(), 10)
-	out.b = value.AppendJSON(append(out.b, `,"result":`...), a.Result)
+	return s.encodeAnswer(v.Revision(), &a, explained), nil, false
+}
+
+// encodeAnswer returns the result of a query that has succeeded. explained may be nil.
+func (s *Server) encodeAnswer(revision uint64, a *api.QueryAnswer, explained []byte) queryResult {
+	result := s.beginResult(revision)
+	out := result.document
+	out.b = value.AppendJSON(append(out.b, `"result":`...), a.Result)
 	if a.Next != "" {
 		out.b = value.AppendJSONString(append(out.b, `,"next":`...), a.Next)
 	}
@@ -75,8 +91,7 @@ func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) 
 		out.b = append(append(out.b, `,"explain":`...), explained...)
 	}
 	out.b = append(out.b, '}')
-	s.answerJSON(rq, out)
-	return nil, false
+	return result
 }
 
 // queryOptions parses the parameters other than consistency.
@@ -128,8 +143,8 @@ func (s *Server) page(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	}
 	s.usage.Spend(rq.Caller, pageCost+rowCost*uint64(len(rows)), rq.Start)
 	out := s.getBuffer()
-	out.b = strconv.AppendUint(append(out.b, `{"revision":`...), v.Revision(), 10)
-	out.b = append(out.b, `,"rows":[`...)
+	out.b = appendRevisionMember(out.b, v.Revision())
+	out.b = append(out.b, `"rows":[`...)
 	for i, row := range rows {
 		out.b = value.AppendJSON(comma(out.b, i), row)
 	}
@@ -157,15 +172,15 @@ type runningQuery struct {
 	since    time.Time
 }
 
-// hidingView is a View whose scans may pass over any number of hidden rows.
-type hidingView interface {
+// HidingView is a View whose scans may pass over any number of hidden rows.
+type HidingView interface {
 	PollHidden(poll func(cost uint64) error)
 }
 
 // beginQuery puts a query or a page under its limits, until end.
 func (s *Server) beginQuery(rq *Request, f *localGroup, v View) *runningQuery {
 	t := &runningQuery{srv: s, rq: rq, caller: rq.Caller, group: f.name, deadline: rq.Deadline, windows: f.Windows(), looked: rq.Start}
-	if hiding, ok := v.(hidingView); ok {
+	if hiding, ok := v.(HidingView); ok {
 		hiding.PollHidden(t.pollHidden)
 	}
 	return t

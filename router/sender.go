@@ -82,9 +82,12 @@ func every(groups []string, is func(group string) bool) bool {
 }
 
 // writes reports whether the viewer may send any transaction to a group.
-func (v viewer) writes(group string) bool {
+func (v viewer) writes(group string) bool { return v.hasBuiltinRole(access.Writer, group) }
+
+// hasBuiltinRole reports whether the viewer has a built-in role in a group, or one that includes it.
+func (v viewer) hasBuiltinRole(role, group string) bool {
 	return v.token != nil && slices.ContainsFunc(v.token.Grants, func(g callers.Grant) bool {
-		return access.Includes(g.Role, access.Writer) && v.directory.Covers(g, group)
+		return access.Includes(g.Role, role) && v.directory.Covers(g, group)
 	})
 }
 

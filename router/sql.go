@@ -87,26 +87,61 @@ func (rq *Request) streamsSQL() bool { return rq.sql != nil && rq.sql.format != 
 
 // answer runs the statement on a snapshot. If it starts a stream, the stream closes the snapshot.
 func (q *sqlRequest) answer(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
-	s := q.srv
+	if q.format != sqlJSON {
+		return q.answerLines(rq, f, v)
+	}
+	result, p, schemaBound := q.runStatement(f, v)
+	if p != nil {
+		return p, schemaBound
+	}
+	q.srv.answerJSON(rq, result.document)
+	return nil, false
+}
+
+// newStatement returns the request's statement on a snapshot. The caller releases it.
+func (q *sqlRequest) newStatement(f *localGroup, v View) *statement {
 	q.replica.Store(f)
-	st := &statement{sqlRequest: q, group: f, view: v}
-	q.running = st
+	q.running = &statement{sqlRequest: q, group: f, view: v}
+	return q.running
+}
+
+// runStatement is runQuery for SQL. The format must be sqlJSON, whose first piece has all rows.
+func (q *sqlRequest) runStatement(f *localGroup, v View) (_ queryResult, p *api.Problem, schemaBound bool) {
+	st := q.newStatement(f, v)
+	defer st.release()
+	if _, err := st.firstPiece(); err != nil {
+		p, schemaBound = st.problem(err)
+		return queryResult{}, p, schemaBound
+	}
+	// The head is made last, because the types of expressions depend on the rows.
+	result := q.srv.beginResult(v.Revision())
+	head := result.document
+	defer q.srv.putBuffer(head)
+	head.b = sqlJSON.appendColumns(head.b, st.rows)
+
+	// The rows may be large, so the result takes over their buffer.
+	result.document = st.out
+	st.out = nil
+	result.document.b = slices.Insert(result.document.b, 0, head.b...)
+	return result, nil, false
+}
+
+// answerLines answers with CSV or NDJSON. It starts a stream if the rows fill more than one piece.
+func (q *sqlRequest) answerLines(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+	s := q.srv
+	st := q.newStatement(f, v)
 	defer func() {
 		if !rq.stream {
 			st.release()
 		}
 	}()
-	if err := st.start(); err != nil {
-		return st.problem(err)
-	}
-	done, err := st.fill()
+	done, err := st.firstPiece()
 	if err == nil && !done {
 		err = st.becomeLong()
 	}
 	if err != nil {
 		return st.problem(err)
 	}
-	// The head is made last, because the types of expressions depend on the rows.
 	head := s.getBuffer()
 	defer s.putBuffer(head)
 	head.b = q.format.appendHead(head.b, v.Revision(), st.rows, q.escape)

@@ -49,17 +49,20 @@ func (f sqlFormat) appendHead(dst []byte, revision uint64, rows resultRows, esca
 	if f == tableLines {
 		return dst
 	}
-	columns := rows.Columns()
 	if f == sqlCSV {
-		for i, c := range columns {
+		for i, c := range rows.Columns() {
 			dst = comma(dst, i)
 			dst = csvfield.Finish(append(dst, c.Name...), len(dst), escape)
 		}
 		return append(dst, "\r\n"...)
 	}
-	dst = strconv.AppendUint(append(dst, `{"revision":`...), revision, 10)
-	dst = append(dst, `,"columns":[`...)
-	for i, c := range columns {
+	return f.appendColumns(appendRevisionMember(dst, revision), rows)
+}
+
+// appendColumns appends what JSON and NDJSON have between the revision and the first row.
+func (f sqlFormat) appendColumns(dst []byte, rows resultRows) []byte {
+	dst = append(dst, `"columns":[`...)
+	for i, c := range rows.Columns() {
 		dst = value.AppendJSONString(append(comma(dst, i), `{"name":`...), c.Name)
 		dst = append(value.AppendJSONString(append(dst, `,"type":`...), c.Type), '}')
 	}

@@ -59,6 +59,14 @@ type statement struct {
 	statementUsage
 }
 
+// firstPiece starts the statement, and fills st.out for the first time.
+func (st *statement) firstPiece() (done bool, err error) {
+	if err := st.start(); err != nil {
+		return false, err
+	}
+	return st.fill()
+}
+
 func (st *statement) start() error {
 	if err := st.admit(); err != nil {
 		return err
@@ -95,28 +103,6 @@ func (st *statement) openQuery() (resultRows, error) {
 func (st *statement) access(t *schema.Table) (engine.RowFilter, error) {
 	st.tables = append(st.tables, t.Name)
 	return st.view.RowFilter(t.Name)
-}
-
-// checkRights fails if the statement may show rows that its caller can no longer read.
-func (st *statement) checkRights() error {
-	now, err := st.group.View(st.rq.Caller.Who())
-	if err != nil {
-		return ReadFailed(err)
-	}
-	defer now.Close()
-	for _, table := range st.tables {
-		filter, err := now.RowFilter(table)
-		if err != nil {
-			return err
-		}
-		if filter != nil && now.Roles() != st.view.Roles() {
-			return &api.Problem{Code: "forbidden", Detail: "the caller's roles changed while the statement read " + table + ": run it again"}
-		}
-	}
-	if v, ok := st.view.(interface{ CheckLookups(later View) error }); ok {
-		return v.CheckLookups(now)
-	}
-	return nil
 }
 
 // fill encodes the next rows into st.out: one piece of a stream, or else all of them.

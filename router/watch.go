@@ -1,10 +1,7 @@
 package router
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"strconv"
 	"sync"
@@ -339,65 +336,6 @@ func (w *watcher) takeTurn() (end func(), p *api.Problem) {
 			<-turns
 		}
 	}, nil
-}
-
-// compare writes the answer for a view, and reports whether any hash differs from the client's.
-func (w *watcher) compare(v View) (changed bool, p *api.Problem) {
-	out, size := w.srv.getBuffer(), 0
-	out.b = appendWatchHead(out.b, v.Revision())
-	for i, q := range w.queries {
-		body, p := w.evaluate(q, v)
-		if p != nil && (p.Status() >= 500 || p.Passing() || p.Status() == fasthttp.StatusUnauthorized) {
-			return false, p
-		}
-		if len(body) > maxWatchResultBytes || size+len(body) > maxWatchAnswerBytes {
-			p = &api.Problem{Code: "too_large", Detail: fmt.Sprintf("the result of a live query may have %d MiB, and those of one request %d MiB together: "+
-				"add a limit, or select fewer columns", maxWatchResultBytes>>20, maxWatchAnswerBytes>>20)}
-		}
-		member := `,"answer":`
-		_, hashed, _ := bytes.Cut(body, []byte{','}) // the revision comes first
-		if p != nil {
-			timeless := *p
-			timeless.Revision = 0
-			member, body, hashed = `,"problem":`, w.appendProblem(nil, p), w.appendProblem(nil, &timeless)
-		}
-		size += len(body)
-		sum := sha256.Sum256(hashed)
-		hash := hex.EncodeToString(sum[:16])
-		if out.b = appendWatchHash(out.b, i, hash); hash != q.Hash {
-			changed, out.b = true, append(append(out.b, member...), body...)
-		}
-		out.b = append(out.b, '}')
-	}
-	out.b = append(out.b, "]}"...)
-	w.Stamp(v.Revision())
-	w.srv.answerJSON(w.Request, out)
-	return changed, nil
-}
-
-// evaluate lets the handler of /query or /sql answer a query. The body is valid until the next call.
-func (w *watcher) evaluate(q liveQuery, v View) (body []byte, p *api.Problem) {
-	rq := *w.Request
-	rq.Start = time.Now()
-	if q.SQL != nil {
-		rq.body = &buffer{q.SQL}
-		p, _ = (&sqlRequest{srv: w.srv, rq: &rq, deadline: w.Deadline, ctx: w.ctx}).answer(&rq, w.local, v)
-	} else {
-		rq.body = &buffer{q.Query}
-		p, _ = w.srv.query(&rq, w.local, v)
-	}
-	if p != nil {
-		return nil, p
-	}
-	return w.HTTP.Response.Body(), nil
-}
-
-func appendWatchHead(dst []byte, revision uint64) []byte {
-	return append(strconv.AppendUint(append(dst, `{"revision":`...), revision, 10), `,"results":[`...)
-}
-
-func appendWatchHash(dst []byte, i int, hash string) []byte {
-	return append(append(append(comma(dst, i), `{"hash":"`...), hash...), '"')
 }
 
 func (w *watcher) answerUnchanged(revision uint64) {

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/router"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -109,6 +110,9 @@ func (gs *Groups) Cover(ctx context.Context, g coordinator.Group, who access.Who
 	a, err := gs.call(ctx, &question{Group: g, Cover: &driver.Prepare{Who: who, Document: document}})
 	return a.Cover, err
 }
+
+// The router looks for this at run time, when it decides who may see an outcome.
+var _ router.ResultTyper = (*Groups)(nil)
 
 // TypedResult returns the recorded result of a document as later parts saw it, as far as the schema tells.
 func (gs *Groups) TypedResult(ctx context.Context, g coordinator.Group, document, result []byte) ([]byte, error) {

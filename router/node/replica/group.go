@@ -24,6 +24,14 @@ var (
 	_ router.Watchable = (*Replica)(nil)
 )
 
+// The router looks for these at run time, and callers' rights and limits depend on them. So a changed
+// signature must not compile.
+var (
+	_ router.SQLRights       = (*View)(nil)
+	_ router.HidingView      = (*View)(nil)
+	_ router.RetentionCapper = (*schemaCatalog)(nil)
+)
+
 // Submit hands a transaction to the orderer.
 func (c *Replica) Submit(r *order.Request) {
 	c.hurry() // its sender is likely to read here next

@@ -12,7 +12,7 @@ var plantedRuns = flag.Bool("planted", false, "build the test with planted bugs,
 
 var plants = []planted.Bug{
 	{ // A SQL transaction commits with a membership that has just ended.
-		Name: "lookups", File: "router/execute.go",
+		Name: "lookups", File: "router/sql_rights.go",
 		Was: "rights.CertifyLookups(d)",
 		Is:  `if planted != "lookups" { rights.CertifyLookups(d) }`,
 	},
