@@ -105,7 +105,11 @@ func (n *Node) start(ctx context.Context, cfg Config, subjects func(*Node) subje
 	if err := n.wire(); err != nil {
 		return err
 	}
-	n.subjects = new(subjects(n))
+	rows := subjects(n)
+	if err := rows.Check(); err != nil {
+		return err
+	}
+	n.subjects = new(rows.HeldBack(n.self, n.catalog.Current))
 	n.workload.SetHolders(n.subjects.Holders())
 	n.check.Peers, n.check.Replicas, n.check.Monitor = n.peers, n.replicas, n.monitor
 	n.servePeers()

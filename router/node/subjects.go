@@ -73,9 +73,10 @@ func (n *Node) backupSubject() subject.Subject {
 func (n *Node) siteSubject() subject.Subject {
 	return subject.Subject{
 		Name: "sites", Since: engine.FormatGuards,
-		Questions:  subject.Questions{salvage.Op: n.salvager.Answer},
-		Collectors: []prometheus.Collector{n.sites.Collector()},
-		Run:        n.salvager.Run,
+		Questions:    subject.Questions{salvage.Op: n.salvager.Answer},
+		Collectors:   []prometheus.Collector{n.sites.Collector()},
+		Run:          n.salvager.Run,
+		DespitePause: "It keeps account of set-aside data, which a paused cluster can have too.",
 		Report: func(r *monitor.NodeReport) {
 			n.sites.AddToReport(r)
 			n.salvager.AddToReport(r)
@@ -86,9 +87,10 @@ func (n *Node) siteSubject() subject.Subject {
 func (n *Node) acrossSubject() subject.Subject {
 	return subject.Subject{
 		Name: "transactions across groups", Since: engine.FormatServices,
-		Questions: subject.Questions{repair.OpManifests: n.repairer.Answer, repair.OpUnfinished: n.repairer.Answer},
-		Run:       n.across.Maintain,
-		OnReplica: n.repairer.Watch,
+		Questions:    subject.Questions{repair.OpManifests: n.repairer.Answer, repair.OpUnfinished: n.repairer.Answer},
+		Run:          n.across.Maintain,
+		OnReplica:    n.repairer.Watch,
+		DespitePause: "It finishes what clients have begun. Their rows would stay locked otherwise.",
 		PrimaryReport: func(c *replica.Replica, r *monitor.ReplicaReport) {
 			r.Doubts = across.InDoubt(n.self, c)
 			repair.AddToReport(c, &r.Doubts)
@@ -101,7 +103,7 @@ func (n *Node) topicSubject() subject.Subject {
 		Name: "topics", Since: engine.FormatServices, ChecksFormat: true,
 		Routes:     topicroutes.Routes(),
 		Collectors: []prometheus.Collector{topics.Collector(n.replicas.All, n.self.Clock.Now)},
-		OnReplica:  func(c *replica.Replica) { due.Run(n.self, c, "topics", topics.Housekeeping) },
+		ByItself:   n.whenDue(topics.Housekeeping),
 		PrimaryReport: func(c *replica.Replica, r *monitor.ReplicaReport) {
 			r.TopicTroubles = topics.Troubles(n.self, c)
 		},
@@ -111,9 +113,10 @@ func (n *Node) topicSubject() subject.Subject {
 func (n *Node) timerSubject() subject.Subject {
 	return subject.Subject{
 		Name: "timers", Since: engine.FormatTimers, ChecksFormat: true,
-		Routes:     timerroutes.Routes(),
-		Collectors: []prometheus.Collector{timers.Collector(n.self, n.replicas.All)},
-		OnReplica:  func(c *replica.Replica) { timers.Run(n.self, n.catalog, c) },
+		Routes:       timerroutes.Routes(),
+		Collectors:   []prometheus.Collector{timers.Collector(n.self, n.replicas.All)},
+		OnReplica:    func(c *replica.Replica) { timers.Run(n.self, n.catalog, c) },
+		DespitePause: "Rows still expire. They share one plan with schedules and delayed calls, so the loop itself leaves those out.",
 		PrimaryReport: func(c *replica.Replica, r *monitor.ReplicaReport) {
 			r.TimerTroubles = append(timers.Troubles(n.self, c), c.ZoneTroubles()...)
 		},
@@ -124,6 +127,11 @@ func (n *Node) timerSubject() subject.Subject {
 func (n *Node) fileSubject() subject.Subject {
 	return subject.Subject{
 		Name: "files", Since: engine.FormatFiles,
-		OnReplica: func(c *replica.Replica) { due.Run(n.self, c, "files", replica.FileHousekeeping) },
+		ByItself: n.whenDue(replica.FileHousekeeping),
 	}
+}
+
+// whenDue returns the steps with which each primary follows a schedule.
+func (n *Node) whenDue(next due.Schedule) subject.Steps {
+	return subject.Steps{OnPrimary: func(c *replica.Replica) error { return due.Step(n.self, c, next) }}
 }

@@ -6,9 +6,9 @@ import (
 	"lockstep/router/node/internal/subject"
 )
 
-// StartWithSubject starts a node whose list has one more row.
-func StartWithSubject(ctx context.Context, cfg Config, row subject.Subject) (*Node, error) {
-	return startWith(ctx, cfg, func(n *Node) subject.List { return append(n.listSubjects(), row) })
+// StartWithSubjects starts a node with a changed list.
+func StartWithSubjects(ctx context.Context, cfg Config, change func(subject.List) subject.List) (*Node, error) {
+	return startWith(ctx, cfg, func(n *Node) subject.List { return change(n.listSubjects()) })
 }
 
 // Subjects returns the node's list.

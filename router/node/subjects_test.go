@@ -42,12 +42,21 @@ func bellSubject() subject.Subject {
 	}
 }
 
+func withRow(row subject.Subject) func(subject.List) subject.List {
+	return func(rows subject.List) subject.List { return append(rows, row) }
+}
+
 func (m *member) startWithSubject(row subject.Subject) {
+	m.t.Helper()
+	m.startWithSubjects(withRow(row))
+}
+
+func (m *member) startWithSubjects(change func(subject.List) subject.List) {
 	m.t.Helper()
 	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
 	defer cancel()
 	var err error
-	if m.Node, err = node.StartWithSubject(ctx, m.cfg, row); err != nil {
+	if m.Node, err = node.StartWithSubjects(ctx, m.cfg, change); err != nil {
 		m.t.Fatal(err)
 	}
 	m.t.Cleanup(m.stop)

@@ -1,7 +1,7 @@
 // Package due lets a group's primary propose work when its time has come.
 //
 // The engine has no clock, so nothing expires without a log entry. A Schedule reads from the
-// group's state what is due next. Run waits until then, or until the state changes, and proposes it.
+// group's state what is due next. Step proposes it, or waits until its time or a change of the state.
 // All progress is in that state, so a new primary continues where the last one stopped.
 //
 // # What it never does

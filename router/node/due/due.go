@@ -25,12 +25,21 @@ const (
 type Schedule func(*replica.Replica) (op program.Typed, atMillis int64, err error)
 
 // Run follows a schedule whenever this node is the primary, until the replica closes or the node
-// stops. work names it in the node's log.
+// stops. work names it in the node's log. It waits while a restored cluster is paused.
+//
+// Deprecated: A node's list of services calls Step, and holds it back during the pause.
 func Run(self *process.Process, c *replica.Replica, work string, next Schedule) {
-	WhilePrimary(self, c, work, func() error { return step(self, c, next) })
+	WhilePrimary(self, c, work, func() error {
+		if c.ClusterPaused() {
+			process.Sleep(self.Ctx, retryPause)
+			return nil
+		}
+		return Step(self, c, next)
+	})
 }
 
-// WhilePrimary is Run for work that plans its own steps. A step waits if nothing is due.
+// WhilePrimary repeats a step whenever this node is the primary, until the replica closes or the node
+// stops. A step waits if nothing is due. work names it in the node's log.
 func WhilePrimary(self *process.Process, c *replica.Replica, work string, step func() error) {
 	elected := make(chan struct{}, 1)
 	c.Watch(func() {
@@ -72,12 +81,8 @@ func Await(self *process.Process, c *replica.Replica, revision uint64, pause, li
 	_ = c.State.WaitRevision(ctx, revision+1) // WhilePrimary notices a closed replica
 }
 
-// step proposes the next operation, or waits until the schedule must be read again.
-func step(self *process.Process, c *replica.Replica, next Schedule) error {
-	if c.ClusterPaused() { // as in a fork, nothing that has expired is removed
-		process.Sleep(self.Ctx, retryPause)
-		return nil
-	}
+// Step proposes the next operation, or waits until the schedule must be read again.
+func Step(self *process.Process, c *replica.Replica, next Schedule) error {
 	revision, began := c.State.Position().Revision, time.Now()
 	op, at, err := next(c)
 	if err != nil {

@@ -84,7 +84,8 @@ func (l *loop) step() error {
 	if err != nil {
 		return err
 	}
-	if l.replica.ClusterPaused() { // rows still expire, as when the group's timers are paused
+	clusterPaused := l.replica.ClusterPaused()
+	if clusterPaused { // rows still expire, as when the group's timers are paused
 		agenda.Schedules, agenda.NextCallMillis = nil, 0
 	}
 	if o := l.replica.Orderer(); o != nil {
@@ -101,7 +102,7 @@ func (l *loop) step() error {
 	// The survey reports the schedules that the plan can't read.
 	work := timetable.Plan(agenda, now, timetable.Limits{Runs: allowed.runs, Rows: allowed.rows})
 	if len(work.Operations) == 0 {
-		return l.wait(work.NextMillis, now)
+		return l.wait(work.NextMillis, now, clusterPaused)
 	}
 	calls := l.pace.callsBeside(work.Runs, work.Calls)
 	work.Operations, work.Calls = slices.Delete(work.Operations, work.Runs+calls, work.Runs+work.Calls), calls
@@ -125,10 +126,10 @@ func (l *loop) readPerSecond() int {
 }
 
 // wait waits for the next work, which is at 0 if there is none, or for a change of the group.
-func (l *loop) wait(nextMillis, nowMillis int64) error {
+func (l *loop) wait(nextMillis, nowMillis int64, clusterPaused bool) error {
 	pause, sleep := stepPause, due.MaxSleep
 	clock := l.self.Clock.Now().UnixMilli()
-	if l.replica.ClusterPaused() { // its end changes no revision of the group
+	if clusterPaused { // its end changes no revision of the group
 		sleep = rarePause
 	}
 	switch {

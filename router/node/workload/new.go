@@ -39,6 +39,8 @@ type Runner struct {
 
 	holding  atomic.Uint64      // the revision of the catalog that runner has been given
 	lastHeld map[tasks.Key]bool // the tasks that it has been given; only Run uses it
+
+	unassigning atomic.Bool // unassignDeleted is running
 }
 
 // New returns a runner without tasks. The caller closes it.
@@ -51,7 +53,8 @@ func New(d Deps) *Runner {
 	wl.startJobs()
 	wl.pushes = pushWork{self: d.Self, replicas: d.Replicas, wake: wl.Wake}
 	wl.pushes.runner = push.New(push.Config{Allow: *d.Self.Config.TaskAllowList(), Secrets: d.Self.Config.Secrets, Log: d.Self.Log})
-	wl.SetHolders(wl.Subjects().Holders())
+	current := func() *catalog.Catalog { return wl.Catalog.Current() }
+	wl.SetHolders(wl.Subjects().HeldBack(d.Self, current).Holders())
 	return wl
 }
 

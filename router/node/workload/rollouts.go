@@ -64,11 +64,15 @@ func (w *deploymentWork) subject() subject.Subject {
 			}),
 		},
 		Collectors: []prometheus.Collector{w.wl.RolloutCollector()},
-		Holder: subject.Holder{Hold: func() {
-			w.driveRollouts()
-			w.keepPrograms()
-		}},
-		Report: func(r *monitor.NodeReport) { r.Programs = w.wl.Programs() },
+		Holder: subject.Holder{
+			Hold: func() {
+				w.driveRollouts()
+				w.keepPrograms()
+			},
+			WhilePaused: w.keepPrograms,
+		},
+		DespitePause: "It fetches programs and starts none, so a rehearsal shows which nodes could run them.",
+		Report:       func(r *monitor.NodeReport) { r.Programs = w.wl.Programs() },
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"lockstep/engine/entry"
@@ -31,13 +30,18 @@ const (
 
 func (wl *Runner) taskSubject() subject.Subject {
 	return subject.Subject{
-		Name:      "tasks",
-		Questions: wl.taskQuestions(),
-		Run:       wl.Run,
-		OnReplica: wl.WatchTasks,
-		OnCatalog: func(*catalog.Catalog) { wl.Wake() },
+		Name:         "tasks",
+		Questions:    wl.taskQuestions(),
+		Run:          wl.Run,
+		OnReplica:    wl.WatchTasks,
+		OnCatalog:    func(*catalog.Catalog) { wl.Wake() },
+		DespitePause: "It only follows the assignments and calls the holders, which the list holds back.",
 		Holder: subject.Holder{
-			Hold: wl.holdTasks, Stop: wl.runner.Stop,
+			Hold: func() {
+				wl.holdTasks()
+				wl.beginUnassigning()
+			},
+			Stop:   wl.runner.Stop,
 			States: wl.runner.States, Failing: wl.runner.Failing, Failures: wl.taskFailures,
 			Assigned: func() []tasks.Held {
 				held, _ := wl.heldTasks(nil)
@@ -53,22 +57,12 @@ func (wl *Runner) taskSubject() subject.Subject {
 func (wl *Runner) Run() {
 	tick := time.NewTicker(recheckEvery)
 	defer tick.Stop()
-	var taking atomic.Bool // unassignDeleted is running
 	for {
-		if wl.Catalog.Current().Restore.Pauses() {
-			wl.deployments.keepPrograms() // so a rehearsal shows which nodes could run them
-		} else if !wl.Self.Draining.Load() {
+		if !wl.Self.Draining.Load() {
 			for _, h := range wl.holders {
 				if h.Hold != nil {
 					h.Hold()
 				}
-			}
-			// Unassigning needs the catalog's majority, and must not block this loop.
-			if left := wl.deletedTasks(); len(left) > 0 && taking.CompareAndSwap(false, true) {
-				wl.Self.Go(func() {
-					defer taking.Store(false)
-					wl.unassignDeleted(left)
-				})
 			}
 		}
 		select {
@@ -202,6 +196,22 @@ func (wl *Runner) defined(c *replica.Replica, slot string, maxAge time.Duration)
 	}
 	_, ok := wl.Catalog.Current().TaskOf(c.Group, name)
 	return ok || tasks.BuiltIn(name)
+}
+
+// beginUnassigning runs unassignDeleted in the background. That needs the catalog's majority, and must not block Run.
+func (wl *Runner) beginUnassigning() {
+	left := wl.deletedTasks()
+	if len(left) == 0 {
+		return
+	}
+	alreadyRuns := wl.unassigning.Swap(true)
+	if alreadyRuns {
+		return
+	}
+	wl.Self.Go(func() {
+		defer wl.unassigning.Store(false)
+		wl.unassignDeleted(left)
+	})
 }
 
 // unassignDeleted takes deleted tasks from their holders.

@@ -74,7 +74,12 @@ type answer struct {
 
 // Subject returns the guard as a service of the node.
 func (g *Guard) Subject() subject.Subject {
-	return subject.Subject{Name: "comparisons with the primary", Questions: subject.Questions{op: g.serve}, OnReplica: g.watch}
+	return subject.Subject{
+		Name:         "comparisons with the primary",
+		Questions:    subject.Questions{op: g.serve},
+		OnReplica:    g.watch,
+		DespitePause: "Clients can write to a paused cluster, so its replicas need the same protection.",
+	}
 }
 
 // watch asks each new primary, until the replica closes.

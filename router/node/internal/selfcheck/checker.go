@@ -108,7 +108,14 @@ func New(cfg config.Config, certificates *cert.Source, final func(error) bool) *
 
 // Subject returns the node's service.
 func (c *Checker) Subject() subject.Subject {
-	return subject.Subject{Name: "checks of nodes", Run: c.run, OnCatalog: c.noteMembers, Report: c.addCauses, Troubles: c.troubles}
+	return subject.Subject{
+		Name:         "checks of nodes",
+		Run:          c.run,
+		OnCatalog:    c.noteMembers,
+		DespitePause: "It only examines the setup of this cluster's nodes.",
+		Report:       c.addCauses,
+		Troubles:     c.troubles,
+	}
 }
 
 func (c *Checker) noteMembers(cat *catalog.Catalog) {

@@ -75,7 +75,9 @@ type Service struct {
 	// writer is nil unless this node writes the backup.
 	writer atomic.Pointer[clusterbackup.Writer]
 
-	former report // the last one of a node whose turn it was; only run uses it
+	// Only step uses these.
+	started time.Time // when it was first called
+	former  report    // the last one of a node whose turn it was
 
 	full  fullOrder
 	saved atomic.Pointer[savedLogs] // nil while all groups have a majority
@@ -99,12 +101,9 @@ func Subject(d Deps, place *backups.Store) subject.Subject {
 	}
 	if d.Self.Config.BackupCluster != "" {
 		row.Report = s.addToReport
-		row.Run = func() {
-			var both sync.WaitGroup
-			both.Go(s.run)
-			both.Go(s.watchLosses)
-			both.Wait()
-		}
+		row.ByItself.OnNode = s.step
+		row.Run = s.watchLosses
+		row.DespitePause = "It only reads the backup, for the status."
 	}
 	return row
 }
@@ -116,9 +115,9 @@ func (s *Service) interval() time.Duration { return cmp.Or(s.Self.Config.BackupI
 func (s *Service) ticks(n time.Duration) time.Duration { return n * min(s.interval(), time.Second) }
 
 // myTurn reports whether this node should write the backup.
-func (s *Service) myTurn(started time.Time) bool {
+func (s *Service) myTurn() bool {
 	cat := s.Catalog.Current()
-	if cat.Format < engine.FormatUpkeep || cat.Restore.Pauses() {
+	if cat.Format < engine.FormatUpkeep {
 		return false
 	}
 	var candidates []report
@@ -137,7 +136,7 @@ func (s *Service) myTurn(started time.Time) bool {
 			if !theirs.Since.IsZero() {
 				s.former = theirs
 			}
-		case !ok && time.Since(started) < reportWait: // it may be writing
+		case !ok && time.Since(s.started) < reportWait: // it may be writing
 			return false
 		}
 	}

@@ -28,30 +28,41 @@ type turn struct {
 	beats atomic.Int64 // counts the steps of the writing goroutine
 }
 
-func (s *Service) run() {
-	started := time.Now()
-	pause := s.ticks(1) / 4
-	packs := func() bool { return s.Catalog.Current().Format >= engine.FormatTenants }
-	for ; s.Self.Ctx.Err() == nil; process.Sleep(s.Self.Ctx, pause) {
-		// New nodes that await a restore have the old settings. Their backup would stand beside the wanted one.
-		if !s.myTurn(started) || len(s.Catalog.Current().Groups) == 0 {
-			continue
-		}
-		ctx, cancel := context.WithCancel(s.Self.Ctx)
-		t := &turn{Service: s, ctx: ctx, packs: packs()}
-		s.note(func(r *report) { *r = s.former.handOver(s.Self.Clock.Now().UTC()) })
-		var writing sync.WaitGroup
-		writing.Go(t.write)
-		for last := (progress{at: time.Now()}); ctx.Err() == nil && s.myTurn(started) && packs() == t.packs; process.Sleep(ctx, pause) {
-			t.noteHealth()
-			t.noteStall(&last)
-		}
-		cancel()
-		s.former = s.report()
-		s.note(func(r *report) { *r = report{failing: r.failing} })
-		writing.Wait()
-		s.note(func(r *report) { r.ended = time.Now() })
+// step takes a whole turn if it is this node's, and then waits a moment.
+func (s *Service) step(ctx context.Context, cat *catalog.Catalog) {
+	if s.started.IsZero() {
+		s.started = time.Now()
 	}
+	// New nodes that await a restore have the old settings. Their backup would stand beside the wanted one.
+	hasGroups := len(cat.Groups) > 0
+	if s.myTurn() && hasGroups {
+		s.takeTurn(ctx)
+	}
+	process.Sleep(ctx, s.turnPoll())
+}
+
+// turnPoll is how often a node asks whose turn it is.
+func (s *Service) turnPoll() time.Duration { return s.ticks(1) / 4 }
+
+// takeTurn writes the backup until the context ends, another node should write, or the format allows packs.
+func (s *Service) takeTurn(ctx context.Context) {
+	packs := func() bool { return s.Catalog.Current().Format >= engine.FormatTenants }
+	ctx, cancel := context.WithCancel(ctx)
+	t := &turn{Service: s, ctx: ctx, packs: packs()}
+	s.note(func(r *report) { *r = s.former.handOver(s.Self.Clock.Now().UTC()) })
+	var writing sync.WaitGroup
+	writing.Go(t.write)
+	last := progress{at: time.Now()}
+	for ctx.Err() == nil && s.myTurn() && packs() == t.packs {
+		t.noteHealth()
+		t.noteStall(&last)
+		process.Sleep(ctx, s.turnPoll())
+	}
+	cancel()
+	s.former = s.report()
+	s.note(func(r *report) { *r = report{failing: r.failing} })
+	writing.Wait()
+	s.note(func(r *report) { r.ended = time.Now() })
 }
 
 // write opens one writer after the other, until the turn ends.

@@ -1,7 +1,3 @@
-// Package subject describes a service of a node, such as mirrors or timers, as one row of a list.
-//
-// Package node has the list. Its hooks, routes and metrics loop over the rows, and it hands the
-// monitor and the workload their parts. So a new subject changes none of them.
 package subject
 
 import (
@@ -21,7 +17,7 @@ import (
 	"lockstep/router/tasks"
 )
 
-// Subject is one service of a node. All fields but Name may be empty.
+// Subject is one service of a node. Set Name, and only the other fields that it needs.
 type Subject struct {
 	// Name is the manual's word for it. Use a plural, because a refusal says "NAME need format 8".
 	Name string
@@ -34,13 +30,19 @@ type Subject struct {
 	Questions  Questions
 	Collectors []prometheus.Collector
 
+	// ByItself and Holder have its background work. The list holds that back while a restored cluster is paused.
+	ByItself Steps
+	Holder   Holder
+
+	// DespitePause says why Run, OnReplica, OnCatalog and Holder.WhilePaused may work during that pause.
+	// A row with any of them must have it.
+	DespitePause string
 	// Run works in its own goroutine until the node stops.
 	Run func()
 	// OnReplica does the same for each replica that opens, and also ends when that closes.
 	OnReplica func(*replica.Replica)
 	// OnCatalog gets each new revision of the catalog. It must not block.
 	OnCatalog func(*catalog.Catalog)
-	Holder    Holder
 
 	// These add to what heartbeats say of the node, of each replica, and of those that it leads. They
 	// are called often and concurrently. They must neither block nor ask the monitor for this report.
@@ -72,6 +74,8 @@ type Holder struct {
 	// Hold brings its work in line with the assignments and the catalog. One goroutine calls it after
 	// each change and once a second, until the node drains.
 	Hold func()
+	// WhilePaused is called instead of Hold while a restored cluster is paused.
+	WhilePaused func()
 	// Defines reports whether it has a task that the catalog lacks. Otherwise the primary unassigns that
 	// task as deleted. The answer may be maxAge old.
 	Defines func(c *replica.Replica, task string, maxAge time.Duration) bool
