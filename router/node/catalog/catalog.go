@@ -59,6 +59,8 @@ type Catalog struct {
 	callers callerRows
 	// KeptAtMost has, by former shard, the last revision that its rebuild has kept. It is missing until the source has recorded it.
 	KeptAtMost map[uint64]uint64
+	// RemovedData has what removed nodes had set aside.
+	RemovedData map[RemovedData]RemovedDataState
 
 	reached map[string]Progress // by the names of deleted groups; see names.go
 	marks   map[string]uint64   // by the names of groups; see StandbyMark

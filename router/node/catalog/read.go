@@ -65,6 +65,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.addCreated(row)
 		c.addMark(row)
 		c.addParted(row)
+		return c.addRemovedData(row)
 	}
 	return nil
 }

@@ -63,7 +63,9 @@ func (mon *Monitor) ResetEntitlement() { mon.entitled.Store(EntitlementIn(&mon.D
 
 // RemovedError returns ErrRemoved with advice for the operator.
 func (mon *Monitor) RemovedError() error {
-	return fmt.Errorf("%w: its data folder %s can't be used again; to bring it back, give it an empty folder and join it again", ErrRemoved, mon.Dir.Path)
+	return fmt.Errorf("%w: its data folder %s can't be used again; to bring it back, give it an empty folder and join it again; "+
+		"if the folder may have transactions that the cluster lost, keep it: lockstep group salvage --data %[2]s reads it",
+		ErrRemoved, mon.Dir.Path)
 }
 
 // Entitlement returns the replica of the system group that this node must run.

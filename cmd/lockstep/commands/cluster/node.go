@@ -155,7 +155,8 @@ func nodeRemove(a *cli.App) *cobra.Command {
 		Short: "Remove a node from the cluster permanently",
 		Long: `Remove a drained or dead node permanently. Removing a node in use needs --force. The
 command always refuses if a group or the catalog would lose its majority or its last
-copy. The node's data folder can't be used again.`,
+copy. No node can run with its data folder again. If that may have transactions that a
+recovery or failover has lost, keep it: "lockstep group salvage --data" reads it.`,
 		Args: cobra.ExactArgs(1),
 	}, cli.Operation{
 		Request: cli.Request{What: func(args []string) string { return "removing node " + args[0] }, Table: oneNode, Destroys: nodeLost(&force)},

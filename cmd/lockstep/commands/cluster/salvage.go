@@ -28,6 +28,7 @@ type salvage struct {
 	conn         cli.Connection
 	form         cli.Format
 	discard, yes bool
+	data, out    string
 }
 
 // salvageCommand has two parents, group and site.
@@ -45,9 +46,14 @@ The group "system" is a former catalog, which is forked only while authenticatio
 --as also opens that copy as a new group, whose timers and push consumers are paused.
 It is safe to repeat. The set-aside data stays until --discard deletes it on all nodes.
 
---discard asks for the group's name on a terminal; in a script give --yes.`,
-		Example: "  lockstep group salvage\n  lockstep group salvage bank --as bank-lost\n  lockstep group salvage bank --discard",
-		Args:    cobra.MaximumNArgs(1),
+--discard asks for the group's name on a terminal; in a script give --yes.
+
+A removed node can't be asked. --data reads its folder instead, on its machine and without
+a cluster. It offers every copy there, and changes none. --out writes a copy to a file,
+which "lockstep restore" opens as a new group.`,
+		Example: "  lockstep group salvage\n  lockstep group salvage bank --as bank-lost\n  lockstep group salvage bank --discard\n" +
+			"  lockstep group salvage bank --data /var/lib/lockstep --after 1041 --out bank.lockstep",
+		Args: cobra.MaximumNArgs(1),
 	}
 	c.RunE = a.Runs(s.run)
 	s.conn.AddFlags(c)
@@ -59,13 +65,17 @@ It is safe to repeat. The set-aside data stays until --discard deletes it on all
 	c.Flags().Uint64Var(&s.Failover, "failover", 0, "choose the data by the `number` of its failover instead")
 	c.Flags().BoolVar(&s.discard, "discard", false, "delete the group's set-aside data on all nodes")
 	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask for confirmation")
+	c.Flags().StringVar(&s.data, "data", "", "read the data `FOLDER` of a stopped or removed node, instead of asking the cluster")
+	c.Flags().StringVar(&s.out, "out", "", "with --data, write the group's copy to `FILE`")
 	return c
 }
 
 func (s *salvage) run(cmd *cobra.Command, args []string) error {
 	switch {
-	case len(args) == 0 && (s.discard || s.SalvageOptions != client.SalvageOptions{}):
+	case len(args) == 0 && (s.discard || s.out != "" || s.SalvageOptions != client.SalvageOptions{}):
 		return cli.Usagef("name a group; lockstep group salvage without flags lists them")
+	case cmd.Flags().Changed("data") || s.out != "":
+		return s.runOnFolder(cmd.Context(), args)
 	case s.discard && s.SalvageOptions != client.SalvageOptions{Failover: s.Failover, ID: s.ID}:
 		return cli.Usagef("--discard can't be combined with --as, --after or --limit: look at the data first, and then discard it")
 	case s.As != "" && !cmd.Flags().Changed("timeout"):
@@ -155,7 +165,11 @@ func (s *salvage) discardGroup(ctx context.Context, cmd *cobra.Command, cl *clie
 	}
 	err = s.Show(s.form, doc, func(w io.Writer) error {
 		for _, c := range done.Copies {
-			fmt.Fprintln(w, cli.Plain(fmt.Sprintf("Deleted a set-aside copy of %s on %s.", c.Group, c.Node)))
+			did := fmt.Sprintf("Deleted a set-aside copy of %s on %s.", c.Group, c.Node)
+			if c.Error != "" { // that of a removed node is only taken off the list, which its error explains
+				did = fmt.Sprintf("Gave up a set-aside copy of %s on %s, which can't be read: %s.", c.Group, c.Node, c.Error)
+			}
+			fmt.Fprintln(w, cli.Plain(did))
 		}
 		return nil
 	})
@@ -229,6 +243,10 @@ func lostTable(w io.Writer, doc json.RawMessage) error {
 	if page.Fork != "" {
 		fmt.Fprintln(w, cli.Plain("The group "+page.Fork+" is a paused fork of that data."))
 	}
+	return transactionsTable(w, page)
+}
+
+func transactionsTable(w io.Writer, page api.Salvage) error {
 	if len(page.Transactions) > 0 {
 		fmt.Fprintln(w)
 		t := cli.NewTable(w, "REVISION", "TIME", "ID", "CALLER", "CHANGES")

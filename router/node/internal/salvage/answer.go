@@ -36,6 +36,8 @@ type foundCopy struct {
 	At      txlog.NodeID `json:"at"`
 	Shard   uint64       `json:"shard"`
 	Replica uint64       `json:"replica"`
+	// removed means that At was removed, and can't be asked. No node sends such an entry.
+	removed bool
 }
 
 // Answer answers another node's question about this node's set-aside data.

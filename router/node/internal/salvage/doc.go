@@ -15,6 +15,9 @@
 // catalogs (rights.go), finds where they part (parting.go), compares them (revocations.go), and repeats
 // what is missing (revoke.go).
 //
+// A removed node can't answer. The catalog remembers what it had set aside (removed.go), and a Folder reads its
+// data without a cluster (folder.go, scratch.go).
+//
 // # What it never does
 //
 // It never puts a lost transaction back into its group, and it never brings back a token, role or task.

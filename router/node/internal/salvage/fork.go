@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"lockstep/engine/partition"
 	"lockstep/engine/recording"
@@ -109,7 +110,7 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 		out, in := io.Pipe()
 		var writing sync.WaitGroup
 		writing.Go(func() {
-			err := s.record(ctx, h.Group, part, in)
+			err := record(ctx, part, origin{group: h.Group, node: s.Self.Config.Name, taken: s.Self.Clock.Now()}, in)
 			in.CloseWithError(err)
 		})
 		defer writing.Wait()
@@ -142,23 +143,31 @@ func (s *Salvager) freeNodes(cat *catalog.Catalog) (free int) {
 	return free
 }
 
+// origin is what a recording says of its source.
+type origin struct {
+	group, node string
+	taken       time.Time
+}
+
 // record writes a state as a recording without entries.
-func (s *Salvager) record(ctx context.Context, group string, part *partition.Partition, w io.Writer) error {
+func record(ctx context.Context, part *partition.Partition, from origin, w io.Writer) error {
 	state, err := part.Freeze()
 	if err != nil {
 		return err
 	}
 	defer state.Close()
 	p := state.Position()
-	now := s.Self.Clock.Now().UnixMilli()
+	now := from.taken.UnixMilli()
 	out, err := recording.NewWriter(w, recording.Begin{
-		Group:       group,
-		Node:        s.Self.Config.Name,
+		Group:       from.group,
+		Node:        from.node,
 		Program:     version.String(),
 		TakenMillis: now,
 		Snapshot:    true,
 		Language:    uint64(p.Language),
-		From:        recording.Position{Index: p.Index, Revision: p.Revision, TimeMillis: p.StampMillis, Schema: p.Schema, Running: p.Digest},
+		From: recording.Position{
+			Index: p.Index, Revision: p.Revision, TimeMillis: p.StampMillis, Schema: p.Schema, Running: p.Digest,
+		},
 	})
 	if err != nil {
 		return err

@@ -16,6 +16,9 @@ import (
 // pageBytes ends a page of lost transactions early, so that it fits into an answer between nodes.
 const pageBytes = 4 << 20
 
+const differedNote = "this copy differed from the others, so its rows may be wrong, or differ without any transaction: " +
+	"compare a fork with the group"
+
 // readPage returns one page of the transactions that only a copy has.
 func (s *Salvager) readPage(ctx context.Context, h *heldCopy, spec api.SalvageSpec) (api.Salvage, error) {
 	page := api.Salvage{From: s.describe(h), Fork: spec.As, Transactions: []api.LostTransaction{}}
@@ -24,35 +27,33 @@ func (s *Salvager) readPage(ctx context.Context, h *heldCopy, spec api.SalvageSp
 		addNote(&page, catalogForkRule)
 	}
 	if h.Differed {
-		addNote(&page, "this copy differed from the others, so its rows may be wrong, or differ without any transaction: "+
-			"compare a fork with the group")
+		addNote(&page, differedNote)
+	}
+	if page.From.AtLeast {
+		addNote(&page, "the group may have the first transactions after revision %d too, or others under the same revisions: "+
+			"ask the group for the first ids before you repeat them", page.From.Kept)
 	}
 	err := s.read(ctx, h, func(part *partition.Partition) error {
-		v, err := part.View()
-		if err != nil {
-			return err
-		}
-		defer v.Close()
-		return listLost(v.View, spec, &page)
+		return listLost(part, page.From.Kept, spec, &page)
 	})
 	return page, err
 }
 
-// listLost fills a page from a state's change feed, and notes what the feed doesn't tell.
-func listLost(v *engine.View, spec api.SalvageSpec, page *api.Salvage) error {
-	kept := page.From.Kept
-	pos := v.Position()
-	if page.From.AtLeast {
-		addNote(page, "the group may have the first transactions after revision %d too, or others under the same revisions: "+
-			"ask the group for the first ids before you repeat them", kept)
+// listLost fills a page from a state's change feed after the revision kept, and notes what the feed doesn't tell.
+func listLost(part *partition.Partition, kept uint64, spec api.SalvageSpec, page *api.Salvage) error {
+	v, err := part.View()
+	if err != nil {
+		return err
 	}
+	defer v.Close()
+	pos := v.Position()
 	if pos.Schema > kept {
 		addNote(page, "the schema was changed, last at revision %d; a fork has that schema", pos.Schema)
 	}
 
 	const notListed = "revisions %d to %d are not listed, because %s; a fork has their effects"
 	after := max(kept, spec.After)
-	err := probeFeed(v, kept)
+	err = probeFeed(v.View, kept)
 	if errors.Is(err, engine.ErrNoFeed) {
 		if pos.Revision > kept {
 			addNote(page, notListed, kept+1, pos.Revision, "the group had no change feed")
@@ -64,7 +65,7 @@ func listLost(v *engine.View, spec api.SalvageSpec, page *api.Salvage) error {
 		after = max(compacted.Earliest, spec.After)
 	}
 
-	err = addTransactions(v, after, spec.Limit, page)
+	err = addTransactions(v.View, after, spec.Limit, page)
 	if errors.Is(err, engine.ErrNeverHad) {
 		return api.UnknownRevision("after", after, pos.Revision)
 	}

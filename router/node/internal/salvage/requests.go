@@ -35,9 +35,13 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 		return api.Salvage{}, err
 	}
 	if len(found) == 0 {
-		return api.Salvage{}, nothingSetAside(spec.Group, missing)
+		return api.Salvage{}, s.nothingSetAside(spec.Group, missing)
 	}
 	best := found[0]
+	if best.removed {
+		return api.Salvage{}, groupProblem("not_found", spec.Group,
+			"%s had data of group %s set aside, but %s", best.Node, best.Group, best.Error)
+	}
 	a, err := s.ask(ctx, best.At, best.question(spec))
 	if err != nil {
 		return api.Salvage{}, holderProblem(best, err)
@@ -70,17 +74,27 @@ func (s *Salvager) Discard(ctx context.Context, spec api.SalvageSpec) (api.SetAs
 	}
 	// The best copy comes first. If it is being forked, its refusal saves the others too.
 	for _, c := range found {
-		q := c.question(spec)
-		q.Discard = true
-		if _, err := s.ask(ctx, c.At, q); err != nil {
-			return deleted, holderProblem(c, err)
+		if err := s.discard(ctx, c, spec); err != nil {
+			return deleted, err
 		}
 		deleted.Copies = append(deleted.Copies, c.SetAside)
 	}
 	return deleted, nil
 }
 
-// copiesOf is like survey, for one group and one id.
+func (s *Salvager) discard(ctx context.Context, c foundCopy, spec api.SalvageSpec) error {
+	if c.removed {
+		return s.discardRemoved(ctx, c)
+	}
+	q := c.question(spec)
+	q.Discard = true
+	if _, err := s.ask(ctx, c.At, q); err != nil {
+		return holderProblem(c, err)
+	}
+	return nil
+}
+
+// copiesOf is like survey, for one group and one id. Without spec.ID it includes the data of removed nodes.
 func (s *Salvager) copiesOf(ctx context.Context, spec api.SalvageSpec) (found []foundCopy, missing []string, err error) {
 	all, missing, err := s.survey(ctx)
 	if err != nil {
@@ -91,7 +105,7 @@ func (s *Salvager) copiesOf(ctx context.Context, spec api.SalvageSpec) (found []
 			found = append(found, c)
 		}
 	}
-	hasSeveralIDs := len(found) > 0 && found[0].ID != found[len(found)-1].ID
+	hasSeveralIDs := slices.ContainsFunc(found, func(c foundCopy) bool { return !c.removed && c.ID != found[0].ID })
 	if hasSeveralIDs {
 		return nil, missing, groupProblem("invalid", spec.Group,
 			"data of group %s was set aside several times: choose from lockstep group salvage, such as --id %s", spec.Group, found[0].ID)
@@ -112,6 +126,7 @@ func (c foundCopy) question(spec api.SalvageSpec) question {
 }
 
 // survey asks all nodes for their data, and names those that don't answer. Of each id, the best copy comes first.
+// The data of removed nodes comes last.
 func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []string, err error) {
 	// A node of the old site may not know of the failover yet.
 	if err := s.Catalog.CatchUp(ctx); err != nil {
@@ -133,6 +148,7 @@ func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []str
 	}
 	slices.Sort(missing)
 	slices.SortFunc(found, bestFirst)
+	found = append(found, s.removedCopies(cat)...)
 	return found, missing, nil
 }
 
@@ -184,12 +200,16 @@ func (s *Salvager) ask(ctx context.Context, at txlog.NodeID, q question) (answer
 	return a, err
 }
 
-func nothingSetAside(group string, missing []string) error {
+func (s *Salvager) nothingSetAside(group string, missing []string) error {
 	detail := fmt.Sprintf("no such data of group %s is set aside", group)
 	if missing != nil {
 		detail += ", except perhaps on " + someNodes(missing) + ", which did not answer"
 	}
-	return groupProblem("not_found", group, "%s: lockstep group salvage lists what there is", detail)
+	advice := "lockstep group salvage lists what there is"
+	if len(s.Catalog.Current().Removed) > 0 { // a node that was away until its removal has reported nothing
+		advice += ", and " + readFolder + " reads the data folder of a removed node"
+	}
+	return groupProblem("not_found", group, "%s: %s", detail, advice)
 }
 
 // notConfirmed refuses to discard a copy that has more than the operator has seen.

@@ -21,7 +21,8 @@ func (s *Salvager) Run() {
 		cat := s.Catalog.Current()
 		fresh, isListComplete := s.findFresh(cat)
 		mended := s.retry()
-		if cat != settled || mended || len(fresh) > 0 {
+		hasNews := mended || len(fresh) > 0 || len(s.unrecorded(cat)) > 0
+		if cat != settled || hasNews {
 			settled = nil
 			if s.settle(cat, fresh, recorded) {
 				settled = cat
@@ -41,6 +42,7 @@ func (s *Salvager) Run() {
 func (s *Salvager) settle(cat *catalog.Catalog, fresh []*heldCopy, recorded map[uint64]bool) (complete bool) {
 	ctx, cancel := context.WithTimeout(s.Self.Ctx, timing.CatalogWait)
 	defer cancel()
+	s.recordRemoved(ctx, cat)
 	allExamined := s.examine(ctx, cat, fresh)
 	allRecorded := s.recordKept(ctx, cat, recorded)
 	return allExamined && allRecorded

@@ -59,6 +59,9 @@ func (s *Salvager) Troubles() (troubles []api.Trouble) {
 	if len(holders) > 0 {
 		troubles = append(troubles, setAsideTrouble(cat, holders, groups))
 	}
+	if removed := s.removedCopies(cat); len(removed) > 0 {
+		troubles = append(troubles, removedTrouble(removed))
+	}
 	return troubles
 }
 
