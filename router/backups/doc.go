@@ -18,8 +18,10 @@
 //
 // Files are encrypted to public keys with age (age-encryption.org), so a node needs no secret to
 // write them. A restore needs the identity. Bucket credentials come from a configured file or the
-// usual AWS locations. A cloud's metadata address is asked if the settings say so, and as the last
-// resort if the endpoint is Amazon's default one, unless AWS_EC2_METADATA_DISABLED is true.
+// usual AWS locations. Without such a file, a role is used in two cases: the settings demand one, or no keys
+// were found for Amazon's default endpoint. The role comes from the cloud's metadata address, unless variables
+// announce a web identity or a container's role. AWS_EC2_METADATA_DISABLED=true keeps a node from that
+// address only in the second case.
 //
 // # Buckets
 //

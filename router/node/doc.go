@@ -9,12 +9,14 @@
 // uses only the parts below it. The exceptions are all in hooks.go. State that must end with a
 // replica is stored on it, visible only to its owner (replica.Local).
 //
+//	shipping     runs the backup of the whole cluster on one node (in internal)
 //	selfcheck    finds out whether the data folder is the node's own, and names the remedy (in internal)
 //	repair       keeps transactions across groups whole when a group is recovered or deleted
 //	site         keeps a standby site, and fences the one that lost
 //	salvage      shows, forks and discards the data that was set aside (in internal)
 //	recovery     plans the recovery of a group that lost its majority
 //	reconcile    opens, rebuilds and wipes replicas until this node matches the catalog
+//	outvote      finds replicas whose group goes on without what they have committed (in internal)
 //	workload     runs the tasks that this node holds, including push, mirrors and deployments
 //	backup       makes backups, and groups from backups
 //	join, certs  joins a cluster and admits nodes; reloads certificates
@@ -35,8 +37,13 @@
 //	catalog      what should exist: nodes, groups, replicas, tasks, policies, callers
 //
 // They share config, datadir (the data folder), process (identity and lifetime), service and timing.
-// Pure decisions are in plan, placement, rollout and lastcopy. clock, heartbeat, measure, chronicle,
-// series and traces are small libraries. nodetest helps to test a part alone.
+// Pure decisions are in plan, placement, rollout, lastcopy and internal/former, which says when a stopped copy
+// is deleted. clusterbackup writes and reads the files of a cluster's backup. internal/subject describes a
+// service, and internal/upgrade refuses what the cluster's format lacks. clock, heartbeat, measure, chronicle,
+// series and traces are small libraries.
+//
+// nodetest helps to test a part alone. The other packages for tests are in internal: simkit runs whole nodes in
+// simulated time, accidents checks backups, worlds checks tenants, and planted gives such tests bugs to find.
 //
 // A group's Raft log is a shard, and the leader of that log is the group's primary. A witness is
 // a member that votes but has no data. The system group stores the catalog.
