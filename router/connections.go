@@ -31,6 +31,7 @@ type connections struct {
 	mu       sync.Mutex
 	total    int
 	byHost   map[string]int
+	served   sync.Map     // the open *lingeringConn that fasthttp has
 	refusing atomic.Int64 // connections that are being refused
 }
 
@@ -98,11 +99,39 @@ func (s *Server) turnAway(conn net.Conn, p *api.Problem) {
 
 // connState is called by fasthttp.
 func (s *Server) connState(conn net.Conn, state fasthttp.ConnState) {
-	switch state {
-	case fasthttp.StateIdle: // the whole request was read
-		setLinger(conn, false)
-	case fasthttp.StateClosed, fasthttp.StateHijacked:
+	ended := state == fasthttp.StateClosed || state == fasthttp.StateHijacked
+	if ended {
 		s.conns.add(conn, -1)
+	}
+	c, ok := clientConn(conn)
+	switch {
+	case !ok:
+		return
+	case ended:
+		s.conns.served.Delete(c)
+		return
+	case state == fasthttp.StateNew:
+		s.conns.served.Store(c, nil)
+	case state == fasthttp.StateIdle: // the whole request was read
+		c.linger.Store(false)
+	}
+	c.busy.Store(state == fasthttp.StateActive)
+	if s.ctx.Err() != nil { // closeWaiting may have passed it already
+		c.closeUnlessBusy()
+	}
+}
+
+// closeWaiting closes the connections that wait for a request. If fasthttp's shutdown runs out of time, it keeps
+// serving those that are new or have just been answered. Their clients would then talk to a stopped node.
+func (c *connections) closeWaiting() {
+	for conn := range c.served.Range {
+		conn.(*lingeringConn).closeUnlessBusy()
+	}
+}
+
+func (c *lingeringConn) closeUnlessBusy() {
+	if !c.busy.Load() {
+		_ = c.Conn.Close() // its reader notices and cleans up
 	}
 }
 
@@ -122,6 +151,7 @@ func (l lingeringListener) Accept() (net.Conn, error) {
 type lingeringConn struct {
 	net.Conn
 	linger atomic.Bool
+	busy   atomic.Bool // from the first byte of a request to the end of its answer
 
 	mu      sync.Mutex // TLS may write on other goroutines
 	joined  *buffer    // if set, it gets the writes

@@ -178,7 +178,7 @@ func (s *Server) Recheck() {
 }
 
 // Shutdown stops accepting connections and stream lines. It waits for running requests until ctx
-// ends, then cancels them.
+// ends, then cancels them. Afterwards no connection takes another request.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.once.Do(func() { close(s.stopping) })
 	s.streams.Range(func(st, _ any) bool {
@@ -187,6 +187,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	})
 	err := s.http.ShutdownWithContext(ctx)
 	s.cancel()
+	s.conns.closeWaiting()
 	s.parted.wait()
 	s.sqlPool.Close()
 	if err != nil {
