@@ -233,3 +233,8 @@ func (c *callers) claimsOf(it *entry.Item) string {
 	}
 	return access.Who{Token: it.Token}.User().ClaimsDigest()
 }
+
+// restricts reports whether a caller has fewer rights than a writer.
+func (c *callers) restricts(who access.Who, nowMillis int64) bool {
+	return c.judge != nil && !c.judge.Free(who, nowMillis)
+}

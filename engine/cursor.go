@@ -90,7 +90,14 @@ type reusable interface {
 // Start moves to the first row of a range, or with desc to the last one.
 func (c *Cursor) Start(r *Range, desc bool) error {
 	c.noteEnd()
-	if c.valid, c.single = false, c.index == nil && len(r.Equal) == len(c.table.Key); c.single {
+	c.valid, c.single = false, c.index == nil && len(r.Equal) == len(c.table.Key)
+	if d := c.view.draft; d != nil {
+		hidden, err := d.hides(c.table, c.index, r.Equal)
+		if hidden || err != nil {
+			return err
+		}
+	}
+	if c.single {
 		return c.find(r.Equal)
 	}
 	head := keyspace.Prefix(keyspace.Rows, c.table.ID)

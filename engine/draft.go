@@ -20,6 +20,7 @@ type DraftOptions struct {
 	TimeMillis int64
 	Seed       [16]byte
 	Access     uint64 // the print of the access table by which the node hides rows
+	Caller     access.Who
 }
 
 // Draft is a SQL transaction while a node evaluates it on a snapshot. It records what its View reads, and

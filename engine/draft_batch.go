@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"slices"
 
 	"lockstep/engine/keyspace"
@@ -50,10 +51,7 @@ func (d *Draft) BeginBatch(b *program.Batch, run int64) (err error) {
 	t := d.present().table.Table
 	d.ev.Batch = b
 	d.BeginWindows()
-	if b.Name, err = nameOfSQLRun(d.base.Records(), t, b); err != nil {
-		return err
-	}
-	latest, err := loadSQLRun(d.base.Records(), t, b.Name)
+	latest, err := d.findRun(t, b)
 	b.Before = latest.RunProgress
 	if err != nil || b.Status {
 		return err
@@ -73,8 +71,44 @@ func (d *Draft) BeginBatch(b *program.Batch, run int64) (err error) {
 	return err
 }
 
+// findRun gives a batch the name of its run, and returns that run. From FormatTenants on, each user has its own
+// names. Otherwise it could test guesses of the values in another tenant's statements.
+func (d *Draft) findRun(t *schema.Table, b *program.Batch) (sqlRun, error) {
+	statement := b.Name
+	shared, err := d.loadRun(t, b)
+	if err != nil || b.About == nil || !d.isOfUser() {
+		return shared, err
+	}
+	// A run from an earlier format keeps its name, also after a restart. A new one would change its rows twice.
+	if shared.Run > 0 && d.mayFind(&shared) {
+		return shared, nil
+	}
+	personal := func(digest string) string {
+		sum := sha256.Sum256([]byte(digest + d.Caller.Name))
+		return string(sum[:len(digest)])
+	}
+	b.Name = personal(statement)
+	b.About.Identity = personal(b.About.Identity)
+	return d.loadRun(t, b)
+}
+
+func (d *Draft) isOfUser() bool { return d.Caller.User().Name != "" }
+
+// mayFind reports whether the caller may learn that a run exists.
+func (d *Draft) mayFind(r *sqlRun) bool {
+	return !d.isOfUser() || !r.starter.isKnown() || r.starter.caller == d.Caller.Name
+}
+
+func (d *Draft) loadRun(t *schema.Table, b *program.Batch) (r sqlRun, err error) {
+	b.Name, err = nameOfSQLRun(d.base.Records(), t, b)
+	if err != nil {
+		return r, err
+	}
+	return loadSQLRun(d.base.Records(), t, b.Name)
+}
+
 // FormerSelf returns an unfinished run that the batch may be meant to continue, or nil. The two statements differ only
-// in names, but a schema change has made it impossible to tell whether those mean the same.
+// in names, but a schema change has made it impossible to tell whether those mean the same. Or they are equal, and the run is a user's.
 func (d *Draft) FormerSelf(b *program.Batch) (former *UnfinishedStatement, err error) {
 	if b.About == nil {
 		return nil, nil
@@ -82,7 +116,7 @@ func (d *Draft) FormerSelf(b *program.Batch) (former *UnfinishedStatement, err e
 	isOutdated := func(n program.UsedName) bool { return outdated(d.base.compiled, n) }
 	err = d.base.eachUnfinished(func(r *sqlRun, s UnfinishedStatement) {
 		resembles := r.table == d.present().table.ID && r.about != nil && r.about.Outline == b.About.Outline
-		if !resembles || r.name == b.Name {
+		if !resembles || r.name == b.Name || !d.mayFind(r) {
 			return
 		}
 		if r.about.Title == b.About.Title || slices.ContainsFunc(r.about.Names, isOutdated) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"lockstep/engine/access"
 	"lockstep/engine/file"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
@@ -64,6 +65,7 @@ func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 	}
 	if m.format >= FormatTenants {
 		env.GuardsTenants, env.Claims = true, m.access.claimsOf(c.item)
+		env.HidesUsage = m.access.restricts(access.Who{Name: c.item.ID.Caller, Token: c.item.Token}, c.judgedAt)
 	}
 	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, c.Operation, c.Params)
 	if err != nil {

@@ -91,6 +91,32 @@ func (v *View) countHidden() error {
 	return v.pollHidden(cost)
 }
 
+// hides reports whether the leading values of a key or index are enough to hide their rows from the caller. The transaction
+// must not read such a range. It would wait or conflict only where another tenant works, and so reveal those keys.
+func (d *Draft) hides(t *schema.Table, x *schema.Index, leading []value.Value) (bool, error) {
+	visible := d.visible[t]
+	needed, known := d.base.filterColumns[t]
+	if visible == nil || !known {
+		return false, nil
+	}
+	order := place{t, x}
+	given := order.columns()[:len(leading)]
+	if slices.ContainsFunc(needed, func(column int) bool { return !slices.Contains(given, column) }) {
+		return false, nil
+	}
+	// The filter must get the values as stored rows have them.
+	stored, _, err := keys.Decode(keys.AppendTuple(nil, leading), order.kinds()[:len(leading)], nil)
+	if err != nil {
+		return false, nil // no row has such values, as the read will find
+	}
+	fields := make([]value.Value, len(t.RowType.Fields))
+	for i, column := range given {
+		fields[column] = t.Columns[column].FromKey(stored[i])
+	}
+	shown, err := visible(value.OfObject(t.RowType.Shape, fields))
+	return !shown, err
+}
+
 // judgeBy tells the cursor that its filter uses only some columns.
 func (c *Cursor) judgeBy(columns []int) {
 	c.judged, c.leaper = columns, newLeaper(c.table, c.index, columns)

@@ -46,9 +46,7 @@ func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, now
 	} else {
 		b.doubt = b.progress.doubtAbout(e.machine.compiled, o.Procedure, o.Digest)
 	}
-	if b.belongsToAnother(who) {
-		b.doubt = "the latest run was begun by another user or with other claims, so its calls may not have done what yours would"
-	}
+	b.checkStarter(who)
 	if err == nil && b.Rows > 0 {
 		abort, err = b.run(who)
 	}
@@ -56,13 +54,26 @@ func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, now
 	return b.progress.result(b.failed, b.doubt), abort, err
 }
 
+// checkStarter puts the run in doubt if it isn't the caller's to continue.
+func (b *overBatch) checkStarter(who access.Who) {
+	hidden := b.e.callers.hidesRun(who, b.judgedAt, b.progress.starter)
+	switch {
+	case hidden && b.Rows == 0: // it only asks for the progress
+		b.doubt = hiddenCounts
+		b.progress.called, b.progress.skipped = 0, 0
+	case b.belongsToAnother(who):
+		b.doubt = "the latest run was begun by another user or with other claims, so its calls may not have done what yours would"
+	case hidden:
+		b.doubt = hiddenRun
+	}
+}
+
 // belongsToAnother reports whether another user has begun the run, and its calls may depend on who makes them.
 func (b *overBatch) belongsToAnother(who access.Who) bool {
 	if !b.progress.starter.isUser() || b.progress.starter == b.e.callers.asStarter(who) {
 		return false
 	}
-	j := b.e.callers.judge
-	return b.Procedure.NamesCaller || j != nil && !j.Free(who, b.judgedAt)
+	return b.Procedure.NamesCaller || b.e.callers.restricts(who, b.judgedAt)
 }
 
 // save records the progress after some work.
@@ -97,6 +108,8 @@ func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 		return runConflict("%s", b.doubt), nil
 	case b.Run != p.number:
 		return runConflict("the latest run is number %d, not %d", p.number, b.Run), nil
+	case constants != p.constants && !b.e.callers.mayDiscard(who, b.judgedAt, p.starter): // they may be another tenant's
+		return runConflict("the run was started with other params"), nil
 	case constants != p.constants:
 		return runConflict("the run was started with other params: %.200s", p.constants), nil
 	case p.done:

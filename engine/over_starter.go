@@ -34,11 +34,26 @@ func (c *callers) asStarter(who access.Who) starter {
 // mayDiscard reports whether a caller may restart or abandon an unfinished run. That loses the run's position, so
 // the repeated command of its starter would change rows twice.
 func (c *callers) mayDiscard(who access.Who, nowMillis int64, begunBy starter) bool {
-	if c.format < FormatTenants || c.judge == nil || c.judge.Free(who, nowMillis) {
+	if c.format < FormatTenants || !c.restricts(who, nowMillis) {
 		return true
 	}
 	return begunBy == c.asStarter(who)
 }
+
+// hidesRun reports whether a run may be another tenant's work. The caller then can't continue it, or see its params and counts.
+func (c *callers) hidesRun(who access.Who, nowMillis int64, begunBy starter) bool {
+	own := c.asStarter(who)
+	if !begunBy.isKnown() || begunBy == own {
+		return false
+	}
+	concernsUser := own.isUser() || begunBy.isUser()
+	return concernsUser && c.restricts(who, nowMillis)
+}
+
+const (
+	hiddenRun    = "the latest run was begun by another caller or with other claims, so you can't continue it"
+	hiddenCounts = hiddenRun + ", and its counts are shown as 0"
+)
 
 func anothersRun(number int64) *program.Abort {
 	return runConflict("run %d was begun by another caller; wait for its end, or let a writer restart or end it", number)

@@ -118,7 +118,11 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 	starts := b.Starts && b.Before.Run == p.Run+1
 	discards := b.Abandons || starts && r.unfinished()
 	var failed []program.FailedRow
+	hidden := e.callers.hidesRun(who, 0, r.starter)
 	switch {
+	case hidden && b.Status:
+		shown := runProgress{number: p.Run, done: p.Done, time: instant(p.LastMillis)}
+		return shown.result(nil, hiddenCounts), nil, err
 	case err != nil || b.Status:
 		return r.result(nil), nil, err
 	case discards && !e.callers.mayDiscard(who, 0, r.starter):
@@ -128,6 +132,8 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 			abort, err = e.makeRoomForRun()
 		}
 		r = sqlRun{RunProgress: b.Before, starter: e.callers.asStarter(who)}
+	case hidden:
+		abort = runConflict(hiddenRun)
 	case b.Before.Run != p.Run:
 		abort = runConflict("the latest run is number %d, not %d", p.Run, b.Before.Run)
 	case p.Done:

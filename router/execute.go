@@ -149,7 +149,7 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 		return done, nil, err
 	}
 	now := x.srv.cfg.Now()
-	o := engine.DraftOptions{ID: id, TimeMillis: now.UnixMilli()}
+	o := engine.DraftOptions{ID: id, TimeMillis: now.UnixMilli(), Caller: x.rq.Caller.Who()}
 	_, _ = rand.Read(o.Seed[:]) // it never fails
 	d, err = st.draft(o)
 	if err != nil {

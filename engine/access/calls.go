@@ -58,6 +58,7 @@ func (g *guarded) Enter(p *program.Program, params value.Value) (program.State, 
 	}
 	pass := newPass(outer.Slots[callerSlot], params, outer.Meter, g.pass.lookups)
 	pass.counters, pass.rights, pass.ofUser = g.pass.counters, g.pass.rights, g.pass.ofUser
+	pass.judgesKeyFirst = g.pass.judgesKeyFirst
 	if _, abort := pass.call(&Request{Who: by.who, Program: p}, pass.rights); abort != nil {
 		return nil, abort
 	}

@@ -125,23 +125,52 @@ func (g *guarded) sees(t *schema.Table, row value.Value) (bool, error) {
 // Get denies access to a hidden row. If it pretended that the row does not exist, the row
 // could be overwritten.
 func (g *guarded) Get(t *schema.Table, key []value.Value) (value.Value, error) {
+	may := g.pass.gates[t.Name]
+	byKey := g.pass.ofUser && may != nil && may.keyed // so no user learns which keys another tenant has
+	if byKey && g.pass.judgesKeyFirst && may.hides() {
+		if err := g.checkSees(t, key, rowWithKey(t, asStored(t, key))); err != nil {
+			return value.Value{}, err
+		}
+		return g.State.Get(t, key)
+	}
 	row, err := g.State.Get(t, key)
 	if err != nil {
 		return row, err
 	}
 	judged := row
-	if may := g.pass.gates[t.Name]; row.IsNull() && g.pass.ofUser && may != nil && may.keyed { // so no user learns which keys another tenant has
-		fields := make([]value.Value, len(t.RowType.Fields))
-		for i, column := range t.Key {
-			fields[column] = key[i]
-		}
-		judged = value.OfObject(t.RowType.Shape, fields)
+	if byKey && row.IsNull() {
+		judged = rowWithKey(t, key)
 	}
-	ok, err := g.sees(t, judged)
+	if err := g.checkSees(t, key, judged); err != nil {
+		return value.Value{}, err
+	}
+	return row, nil
+}
+
+func (g *guarded) checkSees(t *schema.Table, key []value.Value, row value.Value) error {
+	ok, err := g.sees(t, row)
 	if err != nil || ok {
-		return row, err
+		return err
 	}
-	return value.Value{}, outOfReach("see", t, key)
+	return outOfReach("see", t, key)
+}
+
+// asStored returns a key as its row has it. A caller may give a decimal another scale.
+func asStored(t *schema.Table, key []value.Value) []value.Value {
+	stored := make([]value.Value, len(key))
+	for i, column := range t.Key {
+		stored[i] = t.Columns[column].FromKey(key[i])
+	}
+	return stored
+}
+
+// rowWithKey returns a row whose other columns are null.
+func rowWithKey(t *schema.Table, key []value.Value) value.Value {
+	fields := make([]value.Value, len(t.RowType.Fields))
+	for i, column := range t.Key {
+		fields[column] = key[i]
+	}
+	return value.OfObject(t.RowType.Shape, fields)
 }
 
 func outOfReach(what string, t *schema.Table, key []value.Value) error {

@@ -132,6 +132,8 @@ type Pass struct {
 	lookups *Lookups
 	unsure  bool // a condition needed a row, and there were none
 	ofUser  bool
+	// judgesKeyFirst refuses a hidden key without reading it. A read would wait if another tenant holds that key, and so reveal it.
+	judgesKeyFirst bool
 }
 
 // newPass returns a pass whose conditions see a caller and params.
@@ -144,6 +146,7 @@ func newPass(caller, params value.Value, meter *lang.Meter, lookups *Lookups) *P
 func (j *Judge) passFor(rq *Request, c Caller) *Pass {
 	p := newPass(program.CallerIn(j.language, rq.Value(c.Roles)), rq.Params, rq.Meter, rq.Lookups)
 	p.ofUser = rq.Name != c.Name
+	p.judgesKeyFirst = j.language >= lang.TenantsVersion
 	return p
 }
 

@@ -35,6 +35,8 @@ type Env struct {
 	// GuardsTenants enables AtMost, and makes uploads keep the Claims with which they began.
 	GuardsTenants bool
 	Claims        string // see access.User.ClaimsDigest
+	// HidesUsage leaves the sizes of other files out of a refusal by a quota. They may be another tenant's.
+	HidesUsage bool
 }
 
 // writer runs one operation. It must not abort after it has changed pieces.

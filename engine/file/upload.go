@@ -166,13 +166,19 @@ func (w *writer) checkRoom(u *pending, old *File, q Quotas, more, superseded int
 		fits := u.Size+more <= replaced && used.UploadBytes+more <= used.Bytes
 		return quota > 0 && more > 0 && !fits && used.Bytes+used.UploadBytes+more-replaced > quota
 	}
-	const text = "%s has %d bytes in files and %d in unfinished uploads" +
-		", and %d more would exceed its quota of %d; remove files, or raise %s in the group's settings"
+	refuse := func(place string, used Usage, quota int64, setting string) error {
+		remedy := "remove files, or raise " + setting + " in the group's settings"
+		if w.HidesUsage {
+			return abort(CodeQuota, "%s has no room for %d more bytes; %s", place, more, remedy)
+		}
+		return abort(CodeQuota, "%s has %d bytes in files and %d in unfinished uploads, and %d more would exceed its quota of %d; %s",
+			place, used.Bytes, used.UploadBytes, more, quota, remedy)
+	}
 	if used := w.summary.Usage; exceeds(used, q.Group) {
-		return abort(CodeQuota, text, "the group", used.Bytes, used.UploadBytes, more, q.Group, "file_quota")
+		return refuse("the group", used, q.Group, "file_quota")
 	}
 	if used := w.Folder(Folder(u.path)); exceeds(used, q.Folder) {
-		return abort(CodeQuota, text, "the folder", used.Bytes, used.UploadBytes, more, q.Folder, "its quota under file_folders")
+		return refuse("the folder", used, q.Folder, "its quota under file_folders")
 	}
 	return nil
 }

@@ -244,8 +244,8 @@ func (e *evaluation) checkRepetition(s *Statement, b *program.Batch, o *Batches)
 		if former == nil || err != nil {
 			return err
 		}
-		return invalid("this may be an unfinished run from before a schema change, and it would start at the first row again: "+
-			"exclude the rows that are done, and give that run up with %s", former.AbandonCommand())
+		return invalid("this may be an unfinished run from before a schema change, or that of a user, "+
+			"and it would start at the first row again: exclude the rows that are done, and give that run up with %s", former.AbandonCommand())
 	case b.Before.Done && !o.joined && e.usesNow(s):
 		return invalid(`nothing was changed: run %d has finished, and 'now' meant its start; `+
 			`to run the statement for the present time, add --again, or send "run": %d`, o.Run, o.Run+1)

@@ -420,6 +420,7 @@ func (e *evaluation) proposed(row *newRow) (value.Value, error) {
 }
 
 // conflicting returns the fields of the row that has the same values in a key or index, even if the caller may not see it.
+// It finds none if those values alone hide a row. The log then refuses the new one.
 func (e *evaluation) conflicting(x *schema.Index, row *newRow) (old []value.Value, err error) {
 	t, r := e.table, engine.Range{}
 	for _, column := range uniqueColumns(t, x) {

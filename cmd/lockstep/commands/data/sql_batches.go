@@ -110,6 +110,9 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 	if err != nil {
 		return b.failed(&sqlTransaction{statements: []client.Statement{b.next.Statement}, lines: []int{0}}, err)
 	}
+	if latest.Warning != "" {
+		fmt.Fprintln(b.Err, "warning:", cli.Plain(latest.Warning))
+	}
 	b.next.Run, b.next.Rows, b.next.SkipFailed = b.flags.Number(latest), b.flags.Rows, b.flags.SkipFailed
 	var passed int64
 	switch continues := b.next.Run == latest.Run; {

@@ -13,6 +13,7 @@
 //	grammar_test.go      fills the placeholders
 //	trial_test.go        interleaves the tenants' requests
 //	events_test.go       changes schemas, roles and memberships, and lets requests overlap
+//	sharing_test.go      lets the neighbour reach its quota, hold a row, and run a statement in batches
 //	differences_test.go  lists all that may differ
 //	planted_test.go      has bugs that the test must find
 //
@@ -23,7 +24,6 @@
 // # What it never does
 //
 // It doesn't find a bug that is the same in both worlds, and it measures no time. It injects no
-// faults, and no request is forwarded to another node. It avoids what tenants share by design:
-// quotas, the tables of held rows, a transaction's budget for hidden rows, and the keys of a table
-// whose condition isn't on its key. Its runs over tables are all refused, because a run needs all rows.
+// faults, and no request is forwarded to another node. The seeds avoid what a tenant must notice, such as
+// a unique value that its neighbour has. The transcripts in testdata/shared have those answers.
 package worlds

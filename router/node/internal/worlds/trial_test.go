@@ -84,6 +84,7 @@ func (tr *trial) run() {
 	}
 	tr.runDelayedCalls()
 	tr.compareAllData()
+	tr.sharingEvent()
 }
 
 func (tr *trial) storyFor(r route) story {
