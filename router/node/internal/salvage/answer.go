@@ -6,12 +6,17 @@ import (
 	"slices"
 
 	"lockstep/router/api"
+	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
 
 // Op is the question that Salvager.Answer answers.
 const Op = "salvage"
+
+// lookWait leaves time to answer before the asking node gives up.
+const lookWait = timing.AskWait / 2
 
 // question asks a node about its own set-aside data. Nodes of earlier versions send and read it too.
 type question struct {
@@ -51,9 +56,10 @@ func (s *Salvager) Answer(ctx context.Context, asked remote.Question) (any, erro
 }
 
 func (s *Salvager) answer(ctx context.Context, q question) (answer, error) {
+	if err := s.awaitLook(ctx, q); err != nil {
+		return answer{}, err
+	}
 	switch {
-	case !s.hasLookedAt(q.Era, q.Breaks):
-		return answer{}, problem("starting", "node %s is still looking at its former data: try again", s.Self.Config.Name)
 	case q.Shard == 0:
 		return answer{Copies: s.list()}, nil
 	case q.Discard:
@@ -62,6 +68,20 @@ func (s *Salvager) answer(ctx context.Context, q question) (answer, error) {
 		page, err := s.salvageHere(ctx, q)
 		return answer{Page: page}, err
 	}
+}
+
+// awaitLook gives Run a moment to cover a question. Each restore or fork counts as a recovery, so right after
+// one no node could answer, and their data would seem to be gone.
+func (s *Salvager) awaitLook(ctx context.Context, q question) error {
+	ctx, cancel := context.WithTimeout(ctx, lookWait)
+	defer cancel()
+	_, err := process.Await(ctx, s.Self, func() (struct{}, bool) {
+		return struct{}{}, s.hasLookedAt(q.Era, q.Breaks)
+	})
+	if err != nil {
+		return problem("starting", "node %s is still looking at its former data: try again", s.Self.Config.Name)
+	}
+	return nil
 }
 
 func (s *Salvager) hasLookedAt(era, breaks uint64) bool {
