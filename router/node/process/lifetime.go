@@ -23,18 +23,22 @@ func (p *Process) Wait() {
 	p.work.Wait()
 }
 
-// Fatal records the first error after which the node must stop.
+// Fatal records the first error after which the node must stop. Later calls wait until that is done.
 func (p *Process) Fatal(err error) {
-	p.failOnce.Do(func() {
-		if p.Explain != nil {
-			err = p.Explain(err)
-		}
-		p.Log.Error("the node stops", "error", err)
-		p.failed <- err
-		if p.Config.OnFailure != nil {
-			p.Config.OnFailure(err)
-		}
-	})
+	// Explain may ask other nodes. Waiting for that in a sync.Once would stop a simulated clock.
+	if p.failing.Swap(true) {
+		<-p.reported
+		return
+	}
+	defer close(p.reported)
+	if p.Explain != nil {
+		err = p.Explain(err)
+	}
+	p.Log.Error("the node stops", "error", err)
+	p.failed <- err
+	if p.Config.OnFailure != nil {
+		p.Config.OnFailure(err)
+	}
 }
 
 // Failed delivers the fatal error. The caller should report it and exit. Acknowledged transactions

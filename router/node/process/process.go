@@ -38,8 +38,9 @@ type Process struct {
 	work     sync.WaitGroup
 	mu       sync.Mutex
 	stopping bool
-	failed   chan error // the first fatal error
-	failOnce sync.Once
+	failed   chan error    // the first fatal error
+	failing  atomic.Bool   // set when the first call of Fatal begins
+	reported chan struct{} // closed when that call ends
 }
 
 // New returns the process of the node with this configuration and id.
@@ -57,9 +58,10 @@ func New(cfg config.Config, id txlog.NodeID) (*Process, error) {
 	}
 	p := &Process{
 		Config: cfg, ID: id, Session: NewSession(), Clock: clock.New(wall), Env: env,
-		Log:    cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)).With("node", cfg.Name),
-		Meter:  measure.New(cfg.Data, cfg.DiskReserve, cfg.Overrides.Disk),
-		failed: make(chan error, 1),
+		Log:      cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)).With("node", cfg.Name),
+		Meter:    measure.New(cfg.Data, cfg.DiskReserve, cfg.Overrides.Disk),
+		failed:   make(chan error, 1),
+		reported: make(chan struct{}),
 	}
 	p.Ctx, p.Cancel = context.WithCancel(context.Background())
 	return p, nil
