@@ -159,7 +159,6 @@ func TestSlowARecoveryKeepsRejectedData(t *testing.T) {
 	t.Parallel()
 	var recovered atomic.Bool
 	nodes := checked(t, func(_ string, cfg *node.Config) {
-		node.QuickRecovery(cfg)
 		node.Halt(cfg, func(step string) bool { return step == "take out of bank" && !recovered.Load() })
 	})
 	n2, losers := nodes[1], []*member{nodes[0], nodes[2]}

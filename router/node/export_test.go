@@ -293,10 +293,6 @@ func (n *Node) Term(group string) uint64 {
 // EndAction records the result of an action in the audit log.
 func (n *Node) EndAction(a api.Action) { n.authority.End(a) }
 
-// QuickRecovery shortens a recovery's wait for a majority. It is only for tests that recover groups
-// whose majority is down, because a busy machine could make a healthy group miss it.
-func QuickRecovery(c *config.Config) { c.Overrides.MajorityWait = 200 * time.Millisecond }
-
 // Crash simulates a kill: nothing is handed over, answered or flushed.
 func (n *Node) Crash() {
 

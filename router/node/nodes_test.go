@@ -258,7 +258,13 @@ func testCatalogVotersAreReplaced(t *testing.T) {
 			break
 		}
 	}
+	before, _ := n1.Catalog().NodeNamed(away.cfg.Name)
 	away.crash()
+	// This takes a minute, so it doesn't poll with requests.
+	awaits(t, "it has a new replica id", func() bool {
+		row, _ := n1.Catalog().NodeNamed(away.cfg.Name)
+		return row.Replica != before.Replica
+	})
 	awaits(t, "another votes in its place", func() bool {
 		v := voters()
 		return len(v) == 5 && !slices.Contains(v, away.cfg.Name)

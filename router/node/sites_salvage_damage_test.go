@@ -176,11 +176,9 @@ func testAnOldLogIsAppliedWhenAFaultHasPassed(t *testing.T) {
 	}
 }
 
+// It runs in real time, because the log's Pebble repeats a failed compaction without a pause.
 func TestSlowADamagedOldLogStaysUntilItIsDiscarded(t *testing.T) {
-	simulate(t, testADamagedOldLogStaysUntilItIsDiscarded)
-}
-
-func testADamagedOldLogStaysUntilItIsDiscarded(t *testing.T) {
+	t.Parallel()
 	o := loseSite(t, []string{"flushed"}, func(m *member) {
 		for i := range 4 { // so the damaged block has nothing that other groups need
 			m.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"id": "filler-%d", "params": {"text": %q}, "steps": [{"require": {"expr": "params.text != ''", "code": "empty"}}]}`, i, strings.Repeat("x", 40<<10)))

@@ -32,10 +32,16 @@ type Overrides struct {
 	DropsAfter func(time.Duration) <-chan time.Time
 	// VoterPatience is how long a voter of the system group may be silent before another node gets
 	// its vote.
+	//
+	// Deprecated: Run the test in simulated time, with testing/synctest and Config.Sockets.
 	VoterPatience time.Duration
 	// MajorityWait replaces timing.MajorityWait unless it is 0, where a recovery checks that the majority is gone.
+	//
+	// Deprecated: Run the test in simulated time, with testing/synctest and Config.Sockets.
 	MajorityWait time.Duration
 	// GreetWait lengthens the wait for the nodes that are asked at a start, so that a busy machine misses no answer.
+	//
+	// Deprecated: Run the test in simulated time, with testing/synctest and Config.Sockets.
 	GreetWait time.Duration
 	// Headroom replaces the number of revisions that a group may make without its standby, unless it is 0.
 	Headroom uint64

@@ -97,10 +97,17 @@ func (mem *Membership) catalogMembers(cat *catalog.Catalog, sys *replica.Replica
 		_, removed := cat.Removed[m.Node]
 		out = append(out, plan.Member{
 			Replica: m.Replica, Node: uint64(m.Node), Zone: cat.ZoneOf(row), Passive: known && cat.Passive(row), Votes: m.Voting, Self: m.Node == mem.Self.ID,
-			Available: m.Node == mem.Self.ID || mem.Monitor.Reachable(m.Node), Away: m.Node != mem.Self.ID && mem.Monitor.AwayFor(m.Node) > mem.Self.Config.Overrides.VoterPatience,
-			CaughtUp: mem.Monitor.ReportedReplica(m.Node, catalog.SystemGroup) == m.Replica && mem.Monitor.ReportedRevision(m.Node, catalog.SystemGroup) >= own,
-			Draining: row.State != "", Gone: removed || known && row.Replica != m.Replica,
+			Available: m.Node == mem.Self.ID || mem.Monitor.Reachable(m.Node),
+			Away:      m.Node != mem.Self.ID && mem.isLongAway(m.Node),
+			CaughtUp:  mem.Monitor.ReportedReplica(m.Node, catalog.SystemGroup) == m.Replica && mem.Monitor.ReportedRevision(m.Node, catalog.SystemGroup) >= own,
+			Draining:  row.State != "", Gone: removed || known && row.Replica != m.Replica,
 		})
 	}
 	return out
+}
+
+// isLongAway reports whether a voter has been silent for so long that another node should get its vote.
+func (mem *Membership) isLongAway(id txlog.NodeID) bool {
+	//lint:ignore SA1019 the override is released, so it must keep working
+	return mem.Monitor.AwayFor(id) > mem.Self.Config.Overrides.VoterPatience
 }
