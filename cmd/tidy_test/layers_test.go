@@ -221,7 +221,7 @@ var importers = map[string][]string{
 	"github.com/lni/dragonboat/v4":      {"txlog/..."},
 	"github.com/cockroachdb/pebble/v2":  {"engine/store", "txlog"},
 	"github.com/google/cel-go":          {"engine/lang", "engine/model"},
-	"github.com/valyala/fasthttp":       {"router", "router/routes/...", "bench/..."},
+	"github.com/valyala/fasthttp":       {"router", "router/routes/...", "router/node/internal/simkit", "bench/..."},
 	"github.com/hashicorp/cronexpr":     {"policy/cron"},
 	"github.com/klauspost/compress":     {"cmd/lockstep/tabular", "engine/recording", "cmd/lockstep/exporter", "router/compress"},
 	"github.com/minio/minio-go/v7":      {"router/backups"},
@@ -232,7 +232,7 @@ var importers = map[string][]string{
 	"github.com/spf13/cobra":            {"cmd/..."},
 	"github.com/chromedp":               {"cmd/lockstep"}, // its tests
 	"github.com/prometheus":             {"router/...", "bench/...", "cmd/lockstep/commands/cluster"},
-	"github.com/shirou/gopsutil":        {"router/node/measure", "bench/..."},
+	"github.com/shirou/gopsutil":        {"router/node/measure", "router/node/internal/simkit", "bench/..."},
 	"github.com/KimMachineGun":          {"router/node/measure"},
 	"github.com/HdrHistogram":           {"bench/..."},
 	"github.com/anishathalye/porcupine": {"bench/..."},
