@@ -71,6 +71,7 @@ var layers = []string{
 	"router/node/internal/salvage",
 	"router/node/recovery",
 	"router/node/reconcile",
+	"router/node/internal/former",
 	"router/node/internal/outvote",
 	"router/node/workload",
 	"router/node/backup",

@@ -183,6 +183,7 @@ func TestSlowARecoveryKeepsRejectedData(t *testing.T) {
 			t.Errorf("%s has deleted its old data", m.cfg.Name)
 		}
 	})
+	n2.awaitAside("bank on n1", "bank on n3") // their old logs are listed too, until the group has confirmed them
 	n2.must("DELETE", "/v1/groups/bank", "")
 	for _, c := range n2.awaitAside("bank on n1", "bank on n3") { // it outlives the group
 		n2.must("DELETE", "/v1/salvage/bank?id="+c.ID, "")

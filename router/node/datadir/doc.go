@@ -34,5 +34,5 @@
 //
 // It never opens a folder that is in use or belongs to another node. It never treats a missing log
 // or state as empty, because a node that forgot its votes could lose acknowledged transactions. It
-// doesn't decide what to wipe; package reconcile does.
+// doesn't decide what to wipe; package internal/former does.
 package datadir

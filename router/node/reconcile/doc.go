@@ -6,11 +6,10 @@
 // can be repeated, so it continues after a crash. On the system group's leader, LeadCatalog also
 // upgrades the catalog's schema and drives changes to voters and draining nodes.
 //
-// A leaving replica votes until the primary removes it. Then its row is deleted, and this node
-// wipes its log, evidence and data. A replaced replica's data is kept while the node has a replica
-// of the group. Data that a failover, a recovery or a verdict has given up is first listed as lost
-// (shards.go). It then stays until package site drops it (lost.go), even if the group is deleted.
-// Any other state may have been outvoted, so it stays aside until its primary has confirmed it (doubts.go).
+// A leaving replica votes until the primary removes it. Then its row is deleted, and it is a former copy.
+// Package internal/former decides whether such a copy is deleted, kept or offered for salvage. This package
+// gathers the facts for that (facts.go), and takes the steps (steps.go). Run asks for them in each round
+// (rounds.go), and salvage asks for those of lost data (lost.go).
 //
 // A standby takes over the log and the state of its predecessor on this node (inherit.go). It follows
 // at once, so a failover can use it. It serves and can be promoted only when package verify has compared
@@ -24,7 +23,7 @@
 //
 //	groups/S-R     replica R of shard S; empty for a witness, because no folder means data loss
 //	aside/S-R      a replaced replica; earlier ones of the shard are wiped when a successor has caught up, and all with the group
-//	shards.json    the names of the shards' groups, and the lost and the doubted data
+//	shards.json    the ledger: the names of the shards' groups, and the former copies
 //	formers.json   a JSON array of the shards that rebuilt groups had before
 //
 // # What it never does

@@ -11,6 +11,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/former"
 	"lockstep/router/node/internal/outvote"
 )
 
@@ -35,7 +36,7 @@ func afterFailover(t *testing.T) *Reconciler {
 	after.KeptAtMost = map[uint64]uint64{7: 22}
 	rc := withLogs(t, newReconciler(t, openDir(t), &staleCatalog{local: after, latest: after}))
 	rc.Hooks = failedOver{}
-	if err := rc.saveShards(before); err != nil {
+	if err := rc.follow(before); err != nil {
 		t.Fatal(err)
 	}
 	return rc
@@ -45,7 +46,7 @@ func afterFailover(t *testing.T) *Reconciler {
 func tidy(t *testing.T, rc *Reconciler, p primary) {
 	t.Helper()
 	rc.Guard = p
-	if err := errors.Join(rc.wipeRemoved(t.Context()), rc.settleDoubts(t.Context()), rc.dropSpares(t.Context())); err != nil {
+	if err := errors.Join(rc.wipeRemoved(t.Context()), rc.settleFormer(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -59,7 +60,7 @@ func TestADoubtOutlivesAFailover(t *testing.T) {
 		equal             uint64 // 0 if it is deleted
 	}{
 		"outvoted":                        {1, 15, 1, 10},
-		"an outvoted duplicate":           {duplicateIDs + 5, 15, 1, 10},
+		"an outvoted duplicate":           {former.DuplicateIDs + 5, 15, 1, 10},
 		"behind":                          {1, 20, 2, 0},
 		"beyond the plan":                 {1, 21, 2, 20},
 		"a member that is beyond it":      {2, 21, 2, 0}, // the source had that in its log
@@ -69,15 +70,17 @@ func TestADoubtOutlivesAFailover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			rc, r := afterFailover(t), datadir.ReplicaID{Shard: 7, Replica: test.replica}
 			putState(t, rc.Dir, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica))
-			if err := rc.addDoubt(doubt{r, outvote.Timeline{Reigns: group.Reigns[:test.reigns], Revision: test.revision}}); err != nil {
+			if err := rc.record(former.Doubt(r, outvote.Timeline{Reigns: group.Reigns[:test.reigns], Revision: test.revision})); err != nil {
 				t.Fatal(err)
 			}
-			if tidy(t, rc, primary{}); !exists(rc.asideDir(r)) || len(rc.shardList().Lost) > 0 {
-				t.Fatalf("before a primary answers, the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.shardList())
+			tidy(t, rc, primary{})
+			if !exists(rc.asideDir(r)) || len(rc.ledger().In(former.Lost)) > 0 {
+				t.Fatalf("before a primary answers, the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.ledger())
 			}
 			tidy(t, rc, group)
-			list, stays := rc.shardList(), test.equal > 0
-			if exists(rc.asideDir(r)) != stays || (len(list.Lost) == 1) != stays || stays && list.Lost[0].Equal != test.equal || len(list.Doubts)+len(list.Spare) > 0 {
+			list, stays := rc.ledger(), test.equal > 0
+			lost, open := list.In(former.Lost), list.In(former.Doubted, former.Spare)
+			if exists(rc.asideDir(r)) != stays || (len(lost) == 1) != stays || stays && lost[0].Equal != test.equal || len(open) > 0 {
 				t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), list)
 			}
 		})
@@ -89,11 +92,12 @@ func TestAMemberWaitsUntilTheSourceHasToldWhatItKept(t *testing.T) {
 	reigns := []outvote.Reign{{Epoch: 1, First: 1}, {Epoch: 1_000_003}}
 	rc.Catalog.Current().KeptAtMost = nil
 	putState(t, rc.Dir, datadir.AsideDir, "7-2")
-	if err := rc.addDoubt(doubt{r, outvote.Timeline{Reigns: reigns[:1], Revision: 21}}); err != nil {
+	if err := rc.record(former.Doubt(r, outvote.Timeline{Reigns: reigns[:1], Revision: 21})); err != nil {
 		t.Fatal(err)
 	}
-	if tidy(t, rc, primary{Revision: 1_000_030, Reigns: reigns}); !exists(rc.asideDir(r)) || !rc.isDoubted(r) {
-		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.shardList())
+	tidy(t, rc, primary{Revision: 1_000_030, Reigns: reigns})
+	if !exists(rc.asideDir(r)) || !rc.ledger().Doubts(r) {
+		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.ledger())
 	}
 }
 
@@ -101,12 +105,13 @@ func TestAMemberWaitsUntilTheSourceHasToldWhatItKept(t *testing.T) {
 func TestASpareIsListedAfterALaterRecovery(t *testing.T) {
 	rc, r := afterFailover(t), datadir.ReplicaID{Shard: 7, Replica: 2}
 	putState(t, rc.Dir, datadir.AsideDir, "7-2")
-	if err := rc.saveShards(rc.Catalog.Current()); err != nil || len(rc.shardList().Spare) != 1 {
-		t.Fatal(err, rc.shardList())
+	if err := rc.follow(rc.Catalog.Current()); err != nil || len(rc.ledger().In(former.Spare)) != 1 {
+		t.Fatal(err, rc.ledger())
 	}
 	rc.Catalog.Current().Groups[0].Origin.Formers = []uint64{7, 20}
-	if tidy(t, rc, primary{}); !exists(rc.asideDir(r)) || len(rc.shardList().Lost) != 1 || len(rc.shardList().Spare) > 0 {
-		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.shardList())
+	tidy(t, rc, primary{})
+	if !exists(rc.asideDir(r)) || len(rc.ledger().In(former.Lost)) != 1 || len(rc.ledger().In(former.Spare)) > 0 {
+		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.ledger())
 	}
 }
 
@@ -123,7 +128,7 @@ func TestAFailoverKeepsAnOutvotedCopyThatWasInItsPlace(t *testing.T) {
 		t.Fatal(err)
 	}
 	tidy(t, rc, primary{Revision: 1_000_030, Reigns: []outvote.Reign{{Epoch: 1, SinceMillis: 200}}})
-	if list := rc.shardList(); !exists(rc.asideDir(r)) || len(list.Lost) != 1 {
+	if list := rc.ledger(); !exists(rc.asideDir(r)) || len(list.In(former.Lost)) != 1 {
 		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), list)
 	}
 }
@@ -137,13 +142,13 @@ func TestAnOutvotedSpareIsNoSourceOfARecovery(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(part.Apply([]entry.Raw{{Index: 1}}), part.Flush(), part.Close(), rc.saveShards(cat)); err != nil {
+	if err := errors.Join(part.Apply([]entry.Raw{{Index: 1}}), part.Flush(), part.Close(), rc.follow(cat)); err != nil {
 		t.Fatal(err)
 	}
 	if found, err := rc.Replaced(t.Context(), "bank"); found == nil {
 		t.Fatal("a sound spare is not offered:", err)
 	}
-	if err := rc.keepDoubted("bank", r, 0, errNotShared); err != nil {
+	if err := rc.keep(former.Unconfirmed("bank", r, 0), errNotShared); err != nil {
 		t.Fatal(err)
 	}
 	if found, err := rc.Replaced(t.Context(), "bank"); found != nil || err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/former"
 	"lockstep/txlog"
 )
 
@@ -24,16 +25,16 @@ func westCatalog(sites catalog.Sites, groups ...catalog.Group) *catalog.Catalog 
 	return cat
 }
 
-func shardsAfter(t *testing.T, catalogs ...*catalog.Catalog) shardList {
+func shardsAfter(t *testing.T, catalogs ...*catalog.Catalog) former.Ledger {
 	t.Helper()
 	rc := newReconciler(t, openDir(t), nil)
 	rc.Hooks = failedOver{}
 	for _, cat := range catalogs {
-		if err := rc.saveShards(cat); err != nil {
+		if err := rc.follow(cat); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return rc.shardList()
+	return rc.ledger()
 }
 
 // A site that is cut off ends its standby, and doesn't know that the standby has taken over.
@@ -42,7 +43,7 @@ func TestGroupsAreRecordedAfterTheStandbyHasEnded(t *testing.T) {
 		westCatalog(catalog.Sites{Active: "west", Standby: "east"}),
 		westCatalog(catalog.Sites{}, catalog.Group{Name: "later", Shard: 7}),
 		westCatalog(catalog.Sites{Active: "east", Standby: "west", Era: 1}))
-	if len(list.Lost) != 1 || list.Lost[0].Group != "later" {
+	if len(list.In(former.Lost)) != 1 || list.In(former.Lost)[0].Group != "later" {
 		t.Errorf("the list is %+v, want the later group as lost", list)
 	}
 }
@@ -54,7 +55,8 @@ func TestAnOlderCatalogMakesTheListForgetNothing(t *testing.T) {
 	latest.Revision, older.Revision = 9, 8
 	unnumbered := westCatalog(sites, latest.Groups...) // as in a list that has no revision
 	for _, c := range [][2]*catalog.Catalog{{latest, older}, {unnumbered, {}}} {
-		if list := shardsAfter(t, c[0], c[1], westCatalog(catalog.Sites{Active: "east", Standby: "west", Era: 1})); len(list.Lost) != 1 {
+		list := shardsAfter(t, c[0], c[1], westCatalog(catalog.Sites{Active: "east", Standby: "west", Era: 1}))
+		if len(list.In(former.Lost)) != 1 {
 			t.Errorf("after revision %d, the list is %+v, want the later group as lost", c[1].Revision, list)
 		}
 	}
@@ -66,7 +68,8 @@ func TestOnlyTheShardThatAFailoverKeptIsASpare(t *testing.T) {
 		westCatalog(catalog.Sites{Active: "east", Standby: "west"}, catalog.Group{Name: "bank", Shard: 7}, catalog.Group{Name: "shop", Shard: 8}),
 		westCatalog(catalog.Sites{Active: "west", Standby: "east", Era: 1},
 			catalog.Group{Name: "bank", Shard: 20, Origin: &catalog.Origin{Shard: 7}}, catalog.Group{Name: "shop", Shard: 21, Origin: &catalog.Origin{Shard: 9}}))
-	if len(list.Spare) != 1 || list.Spare[0].Shard != 7 || len(list.Lost) != 1 || list.Lost[0].Shard != 8 {
+	spare, lost := list.In(former.Spare), list.In(former.Lost)
+	if len(spare) != 1 || spare[0].Of.Shard != 7 || len(lost) != 1 || lost[0].Of.Shard != 8 {
 		t.Errorf("the list is %+v", list)
 	}
 }
@@ -102,11 +105,11 @@ func TestOnlyACatalogThatWentBackLosesCopies(t *testing.T) {
 	before := westCatalog(catalog.Sites{}, catalog.Group{Name: "new", Shard: 7}, catalog.Group{Name: "moved", Shard: 8})
 	after := westCatalog(catalog.Sites{}, before.Groups[1])
 	after.AllReplicas, after.Revision = nil, 1
-	if list := shardsAfter(t, before, after); len(list.Lost) != 0 {
+	if list := shardsAfter(t, before, after); len(list.In(former.Lost)) != 0 {
 		t.Errorf("after a deletion and a removal, the list is %+v", list)
 	}
 	after.Incarnation = 1
-	if list := shardsAfter(t, before, after); len(list.Lost) != 2 || list.Lost[0].ID() != "7" || list.Lost[1].ID() != "8-1" {
+	if list := shardsAfter(t, before, after).In(former.Lost); len(list) != 2 || list[0].ID() != "7" || list[1].ID() != "8-1" {
 		t.Errorf("after a recovery, the list is %+v", list)
 	}
 }

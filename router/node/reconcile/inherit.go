@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"lockstep/engine"
@@ -77,11 +76,11 @@ func (rc *Reconciler) checkReusable(ctx context.Context, group string, old datad
 	if err := upgrade.Check("reusing it needs", engine.FormatUpkeep, rc.Replicas.System().State.Position().Format); err != nil {
 		return 0, err
 	}
-	dir := filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(old.Shard, old.Replica))
+	dir := rc.placeDir(old)
 	switch files, _ := os.ReadDir(dir); {
 	case rc.Replicas.Diverged(old):
 		return 0, errors.New("it differs from the other copies")
-	case rc.isLostFolder(filepath.Base(dir)):
+	case rc.ledger().ListsAside(old):
 		return 0, errors.New("it may have what the cluster has lost")
 	case rc.Dir.Flagged(old, datadir.Unverified):
 		return 0, errors.New("it could not be verified")

@@ -1,25 +1,15 @@
 package reconcile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
-	"lockstep/txlog"
-	"lockstep/txlog/system"
+	"lockstep/router/node/internal/former"
 )
-
-// maxSamples limits the copies of a shard that stay after a majority's verdict. A bad build or disk makes each
-// successor differ too, although it has executed only the group's log.
-const maxSamples = 3
 
 // LostCopy is a replica that a failover, a recovery or a verdict has given up. It may have transactions
 // that the cluster lacks.
@@ -37,7 +27,7 @@ type LostCopy struct {
 	Equal    uint64 `json:"equal,omitempty"`
 	// Aside means that it had left its group before that was found, so it has no evidence.
 	Aside bool `json:"aside,omitempty"`
-	// Redundant means that it differed, but has nothing of its own or is beyond maxSamples.
+	// Redundant means that it differed, but has nothing of its own or is one of too many.
 	Redundant bool `json:"redundant,omitempty"`
 	// Dropped means that its deletion has begun.
 	Dropped bool `json:"dropped,omitempty"`
@@ -50,181 +40,123 @@ type LostCopy struct {
 }
 
 // ID names the data for operators.
-func (l LostCopy) ID() string {
-	if l.Single {
-		return datadir.ReplicaName(l.Shard, l.Data)
+func (l LostCopy) ID() string { return l.Entry().ID() }
+
+// Entry returns the copy as the ledger has it.
+func (l LostCopy) Entry() former.Copy {
+	row := former.Row{
+		Group: l.Group, Shard: l.Shard, Era: l.Era, Data: l.Data, Equal: l.Equal,
+		Single: l.Single, Differed: l.Differed, Aside: l.Aside, Redundant: l.Redundant, Dropped: l.Dropped,
 	}
-	return strconv.FormatUint(l.Shard, 10)
+	return row.Copy()
 }
 
-// isQuarantined reports whether the data is beside its evidence. No recovery looks for a source there.
-func (l LostCopy) isQuarantined() bool { return l.Differed && !l.Aside && !catalog.IsSystem(l.Shard) }
-
-func (l LostCopy) covers(r datadir.ReplicaID) bool {
-	return l.Shard == r.Shard && (!l.Single || l.Data == r.Replica)
-}
-
-// inPlace returns the replicas that are neither wiped nor set aside. A lost one may have only its log left.
-func (rc *Reconciler) inPlace() ([]datadir.ReplicaID, error) {
-	found, err := rc.Dir.Replicas()
-	for _, l := range rc.shardList().Lost {
-		r := datadir.ReplicaID{Shard: l.Shard, Replica: l.Data}
-		if l.Data == 0 || l.Dropped || l.isQuarantined() || slices.Contains(found, r) {
-			continue
-		}
-		if rc.hasOnlyItsLog(r) {
-			found = append(found, r)
-		}
+func lostCopyOf(c former.Copy) LostCopy {
+	r := c.Row()
+	return LostCopy{
+		Group: r.Group, Shard: r.Shard, Era: r.Era, Data: r.Data, Equal: r.Equal,
+		Single: r.Single, Differed: r.Differed, Aside: r.Aside, Redundant: r.Redundant, Dropped: r.Dropped,
 	}
-	return found, cmp.Or(err, rc.Self.Ctx.Err()) // a stopping node finds no logs
-}
-
-func (rc *Reconciler) hasOnlyItsLog(r datadir.ReplicaID) bool {
-	return !exists(rc.asideDir(r)) && rc.Replicas.Logs().HasData(r.Shard, r.Replica)
-}
-
-// exists takes a folder that can't be read for one that has data.
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return !errors.Is(err, os.ErrNotExist)
-}
-
-// isLostFolder reports whether the named replica belongs into the folder aside, as lost data.
-func (rc *Reconciler) isLostFolder(name string) bool {
-	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool {
-		return !l.isQuarantined() && (name == l.ID() || strings.HasPrefix(name, l.ID()+"-"))
-	})
-}
-
-// isQuarantined reports whether a replica has diverged, and its data is not discarded yet.
-func (rc *Reconciler) isQuarantined(r datadir.ReplicaID) bool {
-	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return l.isQuarantined() && l.covers(r) })
-}
-
-// listDiverged adds a replica to the lost ones if it has diverged. It returns the evidence, unless nothing is left to do.
-func (rc *Reconciler) listDiverged(r datadir.ReplicaID) (*datadir.Evidence, error) {
-	if !rc.Replicas.Diverged(r) || catalog.IsSystem(r.Shard) || !rc.Dir.Has(r.Shard, r.Replica) && (rc.isQuarantined(r) || !exists(rc.Dir.QuarantineDir(r))) {
-		return nil, nil
-	}
-	all, err := rc.Dir.Evidence()
-	i := slices.IndexFunc(all, func(e *datadir.Evidence) bool { return e.Shard == r.Shard && e.Replica == r.Replica })
-	if i < 0 {
-		return nil, cmp.Or(err, errors.New("the evidence against a copy is not written yet"))
-	}
-	e := all[i]
-	l := LostCopy{Group: e.Group, Shard: r.Shard, Data: r.Replica, Single: true, Differed: true, Equal: e.EqualRevision, Redundant: e.HasNothingOfItsOwn()}
-	if rc.isQuarantined(r) {
-		return e, nil
-	}
-	return e, rc.changeShards(func(list *shardList) {
-		list.forget(l)
-		samples := slices.DeleteFunc(slices.Clone(list.Lost), func(o LostCopy) bool { return o.Shard != l.Shard || !o.isQuarantined() || o.Redundant })
-		l.Redundant = l.Redundant || len(samples) >= maxSamples && !e.Outvoted && !e.Chosen
-		list.Lost = append(list.Lost, l)
-	})
-}
-
-// quarantine takes a diverged replica's data out of its place, as package replica does when it replaces the
-// replica. rc.unopened is held.
-func (rc *Reconciler) quarantine(ctx context.Context, r datadir.ReplicaID) error {
-	e, err := rc.listDiverged(r)
-	if e == nil || err != nil {
-		return err
-	}
-	if e.Outvoted && rc.Replicas.Logs().HasData(r.Shard, r.Replica) { // the rest of its log may exist nowhere else
-		if err := rc.applyTailInPlace(ctx, r); err != nil && !errors.Is(err, txlog.ErrCompacted) {
-			return err
-		}
-	}
-	return rc.Dir.Quarantine(e)
-}
-
-// setLostAside moves the state of a lost copy aside without reading it, so that no fault in the state or
-// the log holds up the node. It reports whether the replica is such a copy, and may have data.
-func (rc *Reconciler) setLostAside(r datadir.ReplicaID) (isAside bool, err error) {
-	if !rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) {
-		return false, nil
-	}
-	if rc.Self.Halted("set aside " + datadir.ReplicaName(r.Shard, r.Replica)) {
-		return false, errors.New("halted")
-	}
-	if err := rc.Dir.SetAside(r); err != nil {
-		return false, err
-	}
-	hasData := func(l LostCopy) bool { return l.Shard == r.Shard && l.Data == r.Replica && !l.isQuarantined() }
-	if slices.ContainsFunc(rc.shardList().Lost, hasData) && rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
-		// Its state may be gone, and its log may still have every transaction.
-		if err := os.MkdirAll(rc.asideDir(r), 0o750); err != nil {
-			return false, err
-		}
-		return true, errors.Join(system.SyncDir(filepath.Dir(rc.asideDir(r))), system.SyncDir(rc.Dir.Path))
-	}
-	aside, err := rc.Dir.Aside(r.Shard)
-	return slices.Contains(aside, r), err
-}
-
-// CompleteLost applies the rest of a lost copy's log to its state, and then deletes the log. After any
-// error the log stays, because it may have acknowledged transactions that exist nowhere else. The caller
-// has the only access to the copy's folder.
-func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
-	if slices.ContainsFunc(rc.shardList().Lost, func(now LostCopy) bool { return now.ID() == l.ID() && now.Dropped }) {
-		return errors.New("it is partly deleted: discard it again")
-	}
-	r := datadir.ReplicaID{Shard: l.Shard, Replica: l.Replica}
-	if l.isQuarantined() || !rc.Replicas.Logs().HasData(r.Shard, r.Replica) { // the rest of that log is the group's
-		return rc.Self.Ctx.Err() // a stopping node finds no logs
-	}
-	if err := rc.applyTail(ctx, r, l.Dir); err != nil {
-		return err
-	}
-	return rc.removeLog(ctx, r)
 }
 
 // LostCopies returns the lost data that is set aside. complete means that no more will come of the
 // recoveries in the catalog, and of the failovers up to an era.
 func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, err error) {
 	cat := rc.Catalog.Current()
-	complete = rc.listed.Load() >= cat.Breaks()
-	list := rc.shardList()
-	complete = complete && (list.Era >= era || len(list.Groups) == 0)
-	if len(list.Lost) == 0 {
+	knowsRecoveries := rc.listed.Load() >= cat.Breaks() // before the ledger is read, so that it has them
+	ledger := rc.ledger()
+	knowsFailovers := ledger.Version.Era >= era || len(ledger.Groups) == 0
+	complete = knowsRecoveries && knowsFailovers
+	listed := ledger.In(former.Lost, former.Dropping)
+	if len(listed) == 0 {
 		return nil, complete, nil
 	}
-	inPlace, err := rc.inPlace()
+	unwiped, err := rc.unwiped()
 	if err != nil {
 		return nil, false, err
+	}
+	// This comes before the look at aside. Otherwise a state that moves in between would be missed in both places,
+	// and salvage would drop its entry as one without data.
+	moving := map[string]bool{}
+	for _, c := range listed {
+		moving[c.ID()] = rc.isMoving(c, unwiped)
 	}
 	aside, err := rc.Dir.AllAside()
 	if err != nil {
 		return nil, false, err
 	}
-	for _, l := range list.Lost {
-		moves := func(r datadir.ReplicaID) bool {
-			return l.covers(r) && (rc.Dir.Has(r.Shard, r.Replica) || !l.isQuarantined() && rc.hasOnlyItsLog(r))
-		}
-		isSeed := func(r datadir.ReplicaID) bool { return rc.Replicas.IsSeed(cat, r) }
-		if slices.ContainsFunc(inPlace, moves) || slices.ContainsFunc(aside[l.Shard], isSeed) {
-			// Some are still in use: a loser may vote, and a later catalog may have the shard again.
-			complete = complete && (l.Differed || cat.GroupOf(l.Shard) != "" && !l.Single)
+	isSeed := func(r datadir.ReplicaID) bool { return rc.Replicas.IsSeed(cat, r) }
+	for _, c := range listed {
+		if moving[c.ID()] || slices.ContainsFunc(aside[c.Of.Shard], isSeed) {
+			complete = complete && mayStayInUse(cat, c)
 			continue
 		}
-		if l.isQuarantined() && !l.Dropped {
-			if dir := rc.Dir.QuarantineDir(datadir.ReplicaID{Shard: l.Shard, Replica: l.Data}); exists(dir) {
-				l.Dir, l.Replica = dir, l.Data
-			}
-		}
-		for _, r := range list.asideOf(l, aside[l.Shard]) {
-			if l.Dropped {
-				break
-			}
-			if l.Dir != "" {
-				l.Earlier = new(l)
-			}
-			l.Dir, l.Replica = rc.asideDir(r), r.Replica
-		}
-		found = append(found, l)
+		found = append(found, rc.locate(ledger, c, aside[c.Of.Shard]))
 	}
 	return found, complete, nil
+}
+
+// isMoving reports whether some of a listed copy's data is still in its place.
+func (rc *Reconciler) isMoving(c former.Copy, unwiped []datadir.ReplicaID) bool {
+	for _, r := range unwiped {
+		if !c.Covers(r) {
+			continue
+		}
+		if exists(rc.placeDir(r)) {
+			return true
+		}
+		if !c.IsQuarantined() && rc.hasOnlyItsLog(r) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayStayInUse reports whether nobody should wait for a listed copy: a loser may vote, and a later catalog may have a shard again.
+func mayStayInUse(cat *catalog.Catalog, c former.Copy) bool {
+	shardIsBack := c.Cause == former.Abandoned && cat.GroupOf(c.Of.Shard) != ""
+	return c.Differed() || shardIsBack
+}
+
+// locate returns a listed copy with its folders.
+func (rc *Reconciler) locate(ledger former.Ledger, c former.Copy, aside []datadir.ReplicaID) LostCopy {
+	l := lostCopyOf(c)
+	if c.State == former.Dropping {
+		return l
+	}
+	if c.IsQuarantined() && exists(rc.Dir.QuarantineDir(c.Of)) {
+		l.Dir = rc.Dir.QuarantineDir(c.Of)
+		l.Replica = c.Of.Replica
+	}
+	for _, r := range aside {
+		if !ledger.Owns(c, r) {
+			continue
+		}
+		if l.Dir != "" {
+			l.Earlier = new(l)
+		}
+		l.Dir = rc.asideDir(r)
+		l.Replica = r.Replica
+	}
+	return l
+}
+
+// CompleteLost applies the rest of a lost copy's log to its state, and then deletes the log. After any
+// error the log stays, because it may have acknowledged transactions that exist nowhere else. The caller
+// has the only access to the copy's folder.
+func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
+	if now, _ := rc.ledger().Listed(l.ID()); now.State == former.Dropping {
+		return errors.New("it is partly deleted: discard it again")
+	}
+	if l.Entry().IsQuarantined() {
+		return nil // the rest of that log is the group's
+	}
+	ro, err := rc.newRound(former.View{}, nil)
+	if err != nil {
+		return err
+	}
+	r := datadir.ReplicaID{Shard: l.Shard, Replica: l.Replica}
+	return rc.advance(ctx, ro, former.Facts{Stage: former.Completing, Shard: l.Shard, Incomplete: r})
 }
 
 // DropLost is DropCopy for a whole shard.
@@ -235,39 +167,13 @@ func (rc *Reconciler) DropLost(ctx context.Context, shard uint64) error {
 // DropCopy deletes the log and the state of lost data, and then forgets it. It records its intent
 // first, so that what a crash leaves is never taken for a complete copy.
 func (rc *Reconciler) DropCopy(ctx context.Context, l LostCopy) error {
-	aside, err := rc.Dir.Aside(l.Shard)
+	ro, err := rc.newRound(former.View{}, nil)
 	if err != nil {
 		return fmt.Errorf("delete set-aside data: %w", err)
 	}
-	err = rc.changeShards(func(list *shardList) {
-		aside = list.asideOf(l, aside)
-		if i := list.find(l); i >= 0 {
-			list.Lost[i].Dropped = true
-		}
-	})
+	err = rc.changeLedger(func(ledger former.Ledger) former.Ledger { return ledger.WithDropping(l.ID()) })
 	if err != nil {
 		return err
 	}
-	for _, r := range aside { // the log goes first, because only the folder names it
-		if rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
-			err = rc.removeLog(ctx, r)
-		}
-		if err := cmp.Or(err, rc.Self.Ctx.Err()); err != nil { // a stopping node finds no logs
-			return fmt.Errorf("delete the log of set-aside data: %w", err)
-		}
-	}
-	if rc.Self.Halted("discard " + l.ID()) {
-		return errors.New("halted")
-	}
-	if err = rc.wipeAside(aside); l.isQuarantined() {
-		err = system.RemoveAll(rc.Dir.QuarantineDir(datadir.ReplicaID{Shard: l.Shard, Replica: l.Data}))
-	}
-	if err != nil {
-		return fmt.Errorf("delete set-aside data: %w", err)
-	}
-	return rc.changeShards(func(list *shardList) { list.forget(l) })
-}
-
-func (rc *Reconciler) asideDir(r datadir.ReplicaID) string {
-	return filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica))
+	return rc.advance(ctx, ro, former.Facts{Stage: former.Discarding, Shard: l.Shard, Discard: l.ID()})
 }

@@ -12,6 +12,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/former"
 	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
@@ -27,31 +28,38 @@ type Reconciler struct {
 	opened   chan struct{}
 	ready    chan struct{} // closed when the node is first ready
 	swept    atomic.Uint64 // 1 + the catalog's revision for which all former replicas are wiped
-	listed   atomic.Uint64 // Breaks of the latest catalog that shards reflects
-	unopened sync.Mutex    // held while a state on disk is used without a running log
-	saving   sync.Mutex    // held while shards is changed
-	doubting sync.Mutex    // held while a state is duplicated, or doubts are settled
+	listed   atomic.Uint64 // Breaks of the latest catalog that the ledger has followed
+	unopened turn          // held while a state on disk is used without a running log
+	doubting turn          // held while a state is duplicated, or doubts are settled
+
+	saving sync.Mutex                    // held while the ledger is changed
+	stored atomic.Pointer[former.Ledger] // the ledger; it changes only after its file has
 
 	mu      sync.Mutex
 	formers []uint64 // shards that groups had before they were rebuilt
 	kept    []uint64 // shards with a former replica still on disk
 	going   []uint64 // shards with a replica that a sweep is about to wipe; only for reports
-	shards  shardList
 
 	// Only Run uses these, and StartSystem before it.
-	opening        sync.Once        // closes opened
-	begun          time.Time        // when it began to wait for the catalog
-	recorded       *catalog.Catalog // see basis
-	caughtUp       bool             // it has caught up, or given up waiting
-	catalogRebuilt bool             // the catalog was rebuilt without this node, so its old one must not be used
+	opening        sync.Once           // closes opened
+	begun          time.Time           // when it began to wait for the catalog
+	recorded       *catalog.Catalog    // see basis
+	diverged       []datadir.ReplicaID // those that the last sweep found; their logs go later
+	caughtUp       bool                // it has caught up, or given up waiting
+	catalogRebuilt bool                // the catalog was rebuilt without this node, so its old one must not be used
 }
 
 // New returns the node's Reconciler.
 func New(d Deps) (*Reconciler, error) {
-	rc := &Reconciler{Deps: d, opened: make(chan struct{}), ready: make(chan struct{})}
-	err := errors.Join(d.Dir.ReadJSON(formersFile, &rc.formers), d.Dir.ReadJSON(shardsFile, &rc.shards), system.RemoveAll(filepath.Join(d.Dir.Path, duplicateDir)))
-	rc.shards.Lost, rc.shards.Singles = append(rc.shards.Lost, rc.shards.Singles...), nil
-	rc.catalogRebuilt = rc.hasLeftOutvoted()
+	rc := &Reconciler{Deps: d, opened: make(chan struct{}), ready: make(chan struct{}), unopened: newTurn(), doubting: newTurn()}
+	var ledger former.Ledger
+	err := errors.Join(
+		d.Dir.ReadJSON(formersFile, &rc.formers),
+		d.Dir.ReadJSON(ledgerFile, &ledger),
+		system.RemoveAll(filepath.Join(d.Dir.Path, duplicateDir)),
+	)
+	rc.stored.Store(&ledger)
+	rc.catalogRebuilt = ledger.HasLeftOutvoted(rc.systemReplica())
 	return rc, err
 }
 

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/former"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
 	"lockstep/txlog/txlogtest"
@@ -134,7 +135,7 @@ func TestAWipeKeepsWhatAFailoverLeftBehind(t *testing.T) {
 		rc := withLogs(t, newReconciler(t, openDir(t), &staleCatalog{local: &catalog.Catalog{Nodes: after.Nodes}, latest: after}))
 		before := rc.Catalog.Current()
 		before.Groups, before.AllReplicas = []catalog.Group{{Name: "bank", Shard: 7}}, rebuiltFrom().AllReplicas
-		rc.shards = shardList{Groups: map[uint64]string{}}
+		rc.stored.Store(&former.Ledger{Groups: map[uint64]string{}})
 		putState(t, rc.Dir, in, "7-1")
 		putState(t, rc.Dir, in, "9-1") // no catalog knows it, so the wipe catches up; the lost one may have known it
 		if err := rc.wipeRemoved(t.Context()); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/former"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
@@ -63,7 +64,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		// Ask whether the catalog was rebuilt without this node. Nodes that missed the rebuild
 		// could form a majority of the old catalog.
 		rc.Catalog.Refresh()
-		if rc.shardList().Groups == nil && !rc.catalogRebuilt { // after an upgrade, only this catalog may know the groups' names
+		if rc.ledger().Groups == nil && !rc.catalogRebuilt { // after an upgrade, only this catalog may know the groups' names
 			if _, err := rc.basis(); err != nil {
 				return err
 			}
@@ -117,7 +118,9 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		return err
 	}
 	rc.Replicas.ClearReplaced(ctx)
-	err = errors.Join(err, rc.settleDoubts(ctx), rc.dropSpares(ctx))
+	if err := rc.settleFormer(ctx); err != nil && ctx.Err() == nil {
+		rc.Self.Log.Info("a former copy is not compared or deleted yet; retrying", "reason", err)
+	}
 	if err = errors.Join(err, rc.Joiner.UpdateSelf(ctx, sys)); err != nil {
 		return err
 	}
@@ -132,7 +135,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 // any two steps, so each of them first records what the node must not forget of it.
 func (rc *Reconciler) basis() (*catalog.Catalog, error) {
 	cat := rc.Catalog.Current() // first, so that the catalog's state is not older
-	if cat == rc.recorded && len(rc.shardList().Doubts) == 0 {
+	if cat == rc.recorded && len(rc.ledger().In(former.Doubted)) == 0 {
 		return cat, nil
 	}
 	found, err := rc.findOutvotedCatalog()
@@ -143,7 +146,7 @@ func (rc *Reconciler) basis() (*catalog.Catalog, error) {
 		cat, rc.recorded = rc.Catalog.Current(), nil
 	}
 	if cat != rc.recorded {
-		if err := errors.Join(rc.saveFormers(cat), rc.saveShards(cat)); err != nil {
+		if err := errors.Join(rc.saveFormers(cat), rc.follow(cat)); err != nil {
 			return nil, err
 		}
 		rc.recorded = cat

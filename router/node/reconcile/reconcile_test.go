@@ -29,7 +29,7 @@ func TestOnlyACurrentCatalogWipesData(t *testing.T) {
 		{"existing group", &catalog.Catalog{Nodes: self, Groups: []catalog.Group{{Name: "bank", Shard: 7}}}, true},
 		{"deleted group", &catalog.Catalog{Nodes: self}, false},
 	} {
-		rc := newReconciler(t, openDir(t), &staleCatalog{local: &catalog.Catalog{Nodes: self}, latest: tt.latest})
+		rc := withLogs(t, newReconciler(t, openDir(t), &staleCatalog{local: &catalog.Catalog{Nodes: self}, latest: tt.latest}))
 		data := filepath.Join(rc.Dir.Path, datadir.AsideDir, "7-1")
 		if err := os.MkdirAll(data, 0o700); err != nil {
 			t.Fatal(err)

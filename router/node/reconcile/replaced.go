@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -65,8 +63,12 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 		return nil, err
 	}
 	for _, r := range inPlace { // a predecessor stays there while the catalog has no majority
-		if r.Shard == g.Shard && (r.Replica < p.ID || r.Replica == p.ID && p.Away) && rc.Replicas.Get(group) == nil && rc.Dir.Has(r.Shard, r.Replica) && !rc.Replicas.Diverged(r) {
-			look(filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
+		if r.Shard != g.Shard || rc.Replicas.Get(group) != nil {
+			continue
+		}
+		isReplaced := r.Replica < p.ID || r.Replica == p.ID && p.Away
+		if isReplaced && rc.Dir.Has(r.Shard, r.Replica) && !rc.Replicas.Diverged(r) {
+			look(rc.placeDir(r), r)
 		}
 	}
 	aside, err := rc.Dir.Aside(g.Shard)
@@ -75,13 +77,13 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 	}
 	lookAside := func(aside []datadir.ReplicaID) {
 		for _, r := range aside {
-			if !slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return l.Differed && l.covers(r) }) {
+			if !rc.ledger().ListsAsDifferent(r) {
 				look(rc.asideDir(r), r)
 			}
 		}
 	}
 	lookAside(aside)
-	if len(found) == 0 && g.Origin != nil && slices.ContainsFunc(rc.shardList().Spare, func(l LostCopy) bool { return l.Shard == g.Origin.Shard }) {
+	if len(found) == 0 && rc.hasSpareOf(g) {
 		if aside, err = rc.Dir.Aside(g.Origin.Shard); err != nil {
 			return nil, err
 		}
@@ -94,6 +96,15 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 		return nil, nil
 	}
 	return slices.MaxFunc(found, func(a, b *ReplacedReplica) int { return cmp.Compare(a.End(), b.End()) }), nil
+}
+
+// hasSpareOf reports whether the node still has the shard that a failover has rebuilt a group from.
+func (rc *Reconciler) hasSpareOf(g catalog.Group) bool {
+	if g.Origin == nil {
+		return false
+	}
+	_, has := rc.ledger().SpareOf(g.Origin.Shard)
+	return has
 }
 
 // inspect returns the position of a stopped replica. rc.unopened is held.
@@ -112,16 +123,6 @@ func (rc *Reconciler) inspect(group, dir string, r datadir.ReplicaID) (*Replaced
 	at := part.Position()
 	c.Revision, c.Applied = at.Revision, at.Index
 	return c, part.Close()
-}
-
-// applyTailInPlace applies the rest of a log before the log is deleted and the state is moved aside.
-// rc.unopened is held.
-func (rc *Reconciler) applyTailInPlace(ctx context.Context, r datadir.ReplicaID) error {
-	dir := filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica))
-	if entries, err := os.ReadDir(dir); errors.Is(err, os.ErrNotExist) || err == nil && len(entries) == 0 {
-		return nil // a witness has no state
-	}
-	return rc.applyTail(ctx, r, dir)
 }
 
 // applyTail returns nil only if the state in dir has durably executed all of its log. After a crash

@@ -262,7 +262,7 @@ func (rc *Reconciler) adoptEntitlement() error {
 	if !t.After(monitor.EntitlementIn(id)) {
 		return nil
 	}
-	if t.Catalog > id.Catalog || rc.shardList().Outvoted.Shard != 0 {
+	if t.Catalog > id.Catalog || rc.ledger().OutvotedCatalog.Shard != 0 {
 		rc.caughtUp, rc.begun, rc.catalogRebuilt = false, time.Time{}, true
 	}
 	if sys := rc.Replicas.System(); sys != nil && sys.State.Position().Revision > 0 {

@@ -269,8 +269,7 @@ func (rs *Set) setAside(ctx context.Context, e *datadir.Evidence) error {
 }
 
 // ClearReplaced cleans up after replaced replicas. It moves data aside that a crash left in place.
-// It removes an old log once the successor follows the group, which proves that the old member was
-// removed.
+// Package reconcile removes their logs.
 func (rs *Set) ClearReplaced(ctx context.Context) {
 	for _, e := range rs.allEvidence() {
 		if rs.Rebuilding(e.Group) != nil {
@@ -278,17 +277,13 @@ func (rs *Set) ClearReplaced(ctx context.Context) {
 		}
 		if err := rs.setAside(ctx, e); err != nil {
 			rs.Self.Log.Warn("a replaced copy's data is still in its place", "group", e.Group, "error", err)
-			continue // it may still need its log
+			continue
 		}
 		c := rs.Get(e.Group)
-		if c == nil || c.Shard != e.Shard || c.Log.Replica() == e.Replica || c.State.Position().Index == 0 || !rs.Logs().HasData(e.Shard, e.Replica) {
-			continue
+		hasSuccessor := c != nil && c.Shard == e.Shard && c.Log.Replica() != e.Replica
+		if hasSuccessor && rs.Logs().HasData(e.Shard, e.Replica) {
+			rs.Dir.ForgetCompared(e.Shard, c.Log.Replica())
 		}
-		if err := rs.Logs().RemoveData(ctx, e.Shard, e.Replica); err != nil {
-			rs.Self.Log.Debug("the log of a replaced copy can't be removed yet", "group", e.Group, "replica", e.Replica, "reason", err)
-			continue
-		}
-		rs.Dir.ForgetCompared(e.Shard, c.Log.Replica())
 	}
 }
 

@@ -48,7 +48,7 @@ type Guard struct {
 
 // fate is what was decided about a replica's state. It is given up or replaced by a snapshot, but never both.
 type fate struct {
-	deciding sync.Mutex
+	deciding sync.Mutex // never held while another node is asked
 	givenUp  atomic.Bool
 	replaced atomic.Uint64 // the index of the last state that a snapshot may overwrite
 }
@@ -126,20 +126,27 @@ func (g *Guard) agrees(c *replica.Replica, leader txlog.NodeID, q question) bool
 	if err != nil || !a.Lacks && !((a.Compacted || c.Group == catalog.SystemGroup) && own.Contradicts(a.Timeline)) {
 		return err == nil
 	}
+	defer g.replaceCatalog(c, leader) // after the lock is released
 	f := replica.Local[fate](c)
 	f.deciding.Lock()
 	defer f.deciding.Unlock()
 	if replaced := f.replaced.Load(); replaced == 0 || index > replaced && q.Entries[0].Index == 0 { // or else its duplicate is judged
-		g.giveUp(c, leader, own.Shares(a.Timeline))
+		giveUp(c, own.Shares(a.Timeline))
 	}
 	return false
 }
 
-// giveUp has an outvoted replica set aside and replaced. It can be repeated.
-func (g *Guard) giveUp(c *replica.Replica, leader txlog.NodeID, shared uint64) {
+// giveUp marks a replica as outvoted. Package replica then replaces one of a group. It can be repeated.
+func giveUp(c *replica.Replica, shared uint64) {
 	replica.Local[fate](c).givenUp.Store(true)
 	if c.Group != catalog.SystemGroup {
 		c.State.Outvote(shared)
+	}
+}
+
+// replaceCatalog has a replica of the catalog set aside and replaced, if it is given up. It can be repeated.
+func (g *Guard) replaceCatalog(c *replica.Replica, leader txlog.NodeID) {
+	if c.Group != catalog.SystemGroup || !IsGivenUp(c) {
 		return
 	}
 	loglimit.Exempt(g.Self.Log).Error("the catalog's leader lacks what this node's copy has committed, probably because another node was started from an old snapshot of its folder; the copy is set aside and rebuilt")
@@ -176,6 +183,7 @@ func (g *Guard) MayReplace(c *replica.Replica) bool {
 		a, err := g.ask(ctx, c.Group, leader, question{Shard: c.Shard})
 		return a, err == nil
 	})
+	defer g.replaceCatalog(c, leader) // after the lock is released
 	f := replica.Local[fate](c)
 	f.deciding.Lock()
 	defer f.deciding.Unlock()
@@ -183,7 +191,7 @@ func (g *Guard) MayReplace(c *replica.Replica) bool {
 	case f.givenUp.Load():
 		return false
 	case own.Contradicts(a.Timeline):
-		g.giveUp(c, leader, own.Shares(a.Timeline))
+		giveUp(c, own.Shares(a.Timeline))
 		return false
 	case own.Judge(a.Timeline) != Spare:
 		if err := g.Reconciler.KeepDuplicate(c, own); err != nil {

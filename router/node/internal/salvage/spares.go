@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/former"
 	"lockstep/router/node/internal/outvote"
 )
 
@@ -43,26 +44,33 @@ const (
 
 // dropIfSpare deletes the copies of one id if the cluster has all that they have, and has it twice.
 func (s *Salvager) dropIfSpare(ctx context.Context, cat *catalog.Catalog, latest *heldCopy) fate {
-	if latest.hasData() {
-		// This is decided anew each time, because a later recovery may keep less.
-		for _, h := range latest.all {
-			h.spare.Store(h.isSpare(cat))
-		}
-		if len(latest.needed()) > 0 {
-			return offered
-		}
-		if !s.isCopied(ctx, cat, latest.Group) {
+	review := s.review(ctx, cat, latest)
+	if !review.AllowsDrop() {
+		if review.Needless {
 			return undecided
 		}
-		if !s.sharesHistory(ctx, cat, latest) {
-			return undecided
-		}
+		return offered
 	}
 	if err := s.drop(ctx, latest, nil); err != nil {
 		s.Self.Log.Info("set-aside data that the cluster has too is not deleted yet; retrying", "group", latest.Group, "reason", err)
 		return undecided
 	}
 	return deleted
+}
+
+// review gathers what package former needs to decide about the copies of one id. It stops at the first reason to keep them.
+func (s *Salvager) review(ctx context.Context, cat *catalog.Catalog, latest *heldCopy) (r former.Review) {
+	if !latest.hasData() {
+		return former.Review{NoData: true}
+	}
+	// This is decided anew each time, because a later recovery may keep less.
+	for _, h := range latest.all {
+		h.spare.Store(h.isSpare(cat))
+	}
+	r.Needless = len(latest.needed()) == 0
+	r.Copied = r.Needless && s.isCopied(ctx, cat, latest.Group)
+	r.SameHistory = r.Copied && s.sharesHistory(ctx, cat, latest)
+	return r
 }
 
 // needed returns the copies with h's id that aren't spares.
@@ -73,18 +81,8 @@ func (h *heldCopy) needed() []*heldCopy {
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 	found := h.found.Load()
-	switch {
-	case h.Redundant:
-		return true
-	case !found.isWhole():
-		return false // nobody knows how far it reaches
-	case h.Group == catalog.SystemGroup && found.last == 0:
-		return true // an empty catalog
-	case h.Single:
-		return false // its rows may differ at any revision
-	}
 	kept, known := h.kept(cat)
-	return known && found.last <= kept
+	return h.Entry().IsNeedless(former.Contents{Whole: found.isWhole(), Last: found.last, Continued: known, Kept: kept})
 }
 
 // kept returns a revision up to which the cluster has a copy's history. known is false if it has none of it.
