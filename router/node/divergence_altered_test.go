@@ -45,7 +45,10 @@ func (m *member) hasOwner(group, owner string) {
 }
 
 func TestSlowTrustSpreadsDataThatTheLogLacks(t *testing.T) {
-	t.Parallel()
+	simulate(t, testTrustSpreadsDataThatTheLogLacks)
+}
+
+func testTrustSpreadsDataThatTheLogLacks(t *testing.T) {
 	dir := t.TempDir()
 	nodes := checked(t, func(_ string, cfg *node.Config) {
 		cfg.BackupDir, cfg.BackupWhole = dir, time.Hour
@@ -82,7 +85,10 @@ func TestSlowTrustSpreadsDataThatTheLogLacks(t *testing.T) {
 }
 
 func TestSlowAMajoritySpreadsDataThatTheLogLacks(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAMajoritySpreadsDataThatTheLogLacks)
+}
+
+func testAMajoritySpreadsDataThatTheLogLacks(t *testing.T) {
 	nodes := checked(t)
 	alterOwners(nodes, func() {}, "Malic", "Alice", "Malic")
 	nodes[0].rebuilt("n2")
@@ -100,7 +106,10 @@ func TestSlowAMajoritySpreadsDataThatTheLogLacks(t *testing.T) {
 
 // No verdict names a standby.
 func TestSlowAStandbyGetsDataThatTheLogLacks(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAStandbyGetsDataThatTheLogLacks)
+}
+
+func testAStandbyGetsDataThatTheLogLacks(t *testing.T) {
 	nodes := cluster(t, 2, 1, func(cfg *node.Config) { cfg.CheckEvery, cfg.ScrubEvery = 200*time.Millisecond, 400*time.Millisecond })
 	nodes[0].must("POST", bankCopies, `{"node": "n2", "kind": "standby"}`)
 	alterOwners(nodes, func() {}, "Malic")
@@ -112,8 +121,7 @@ func TestSlowAStandbyGetsDataThatTheLogLacks(t *testing.T) {
 func TestSlowAVoterThatMissesTheChoiceIsRebuilt(t *testing.T) {
 	t.Parallel()
 	for _, restarts := range []bool{true, false} {
-		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
-			t.Parallel()
+		simulateCase(t, fmt.Sprint("restarts=", restarts), func(t *testing.T) {
 			var choosing atomic.Bool
 			resume := make(chan struct{})
 			release := sync.OnceFunc(func() { close(resume) })
@@ -156,7 +164,10 @@ func TestSlowAVoterThatMissesTheChoiceIsRebuilt(t *testing.T) {
 
 // Losers that restart don't vote, so only a recovery can go on. The choice may still have been wrong.
 func TestSlowARecoveryKeepsRejectedData(t *testing.T) {
-	t.Parallel()
+	simulate(t, testARecoveryKeepsRejectedData)
+}
+
+func testARecoveryKeepsRejectedData(t *testing.T) {
 	var recovered atomic.Bool
 	nodes := checked(t, func(_ string, cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool { return step == "take out of bank" && !recovered.Load() })
@@ -183,7 +194,7 @@ func TestSlowARecoveryKeepsRejectedData(t *testing.T) {
 			t.Errorf("%s has deleted its old data", m.cfg.Name)
 		}
 	})
-	n2.awaitAside("bank on n1", "bank on n3") // their old logs are listed too, until the group has confirmed them
+	n2.awaitAside("bank on n1", "bank on n3") // their former shard is listed too, until the group has confirmed it
 	n2.must("DELETE", "/v1/groups/bank", "")
 	for _, c := range n2.awaitAside("bank on n1", "bank on n3") { // it outlives the group
 		n2.must("DELETE", "/v1/salvage/bank?id="+c.ID, "")

@@ -60,7 +60,10 @@ func (m *member) untilHeld() api.GroupFault {
 // A transaction that no replica can execute stops neither a node nor another group. Its group
 // serves reads and refuses updates with the reason, until an operator skips the transaction.
 func TestSlowSkipATransactionThatTriggersABug(t *testing.T) {
-	t.Parallel()
+	simulate(t, testSkipATransactionThatTriggersABug)
+}
+
+func testSkipATransactionThatTriggersABug(t *testing.T) {
 	nodes, _ := defective(t)
 	closing := []byte(`{"id": "poison", "procedure": "close", "params": {"id": "a"}}`)
 	if status, _, text := nodes[1].ask("POST", transactions+"?timeout=1", "application/json", closing); status != 504 || !strings.Contains(text, `"outcome_unknown"`) {
@@ -111,7 +114,10 @@ func TestSlowSkipATransactionThatTriggersABug(t *testing.T) {
 // A replica that fails where the majority succeeds is rebuilt. If it fails again, it waits for a
 // fixed version.
 func TestSlowReplicaThatFailsAloneIsRebuilt(t *testing.T) {
-	t.Parallel()
+	simulate(t, testReplicaThatFailsAloneIsRebuilt)
+}
+
+func testReplicaThatFailsAloneIsRebuilt(t *testing.T) {
 	nodes, on := defective(t)
 	on[0].Store(false)
 	on[1].Store(false)

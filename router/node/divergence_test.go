@@ -212,7 +212,10 @@ const drawing = `{"steps": [{"insert": {"table": "accounts", "row": {"id": "tx.u
 
 // One replica draws different random values. The running digest detects it at the next checkpoint.
 func TestSlowNondeterminismIsFound(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNondeterminismIsFound)
+}
+
+func testNondeterminismIsFound(t *testing.T) {
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
 		cfg.ScrubEvery = 0
@@ -240,7 +243,10 @@ func TestSlowNondeterminismIsFound(t *testing.T) {
 // A node killed after detecting its divergence must never serve the bad data again, whether or not
 // the replica was already removed.
 func TestSlowRestartAfterTheFinding(t *testing.T) {
-	t.Parallel()
+	simulate(t, testRestartAfterTheFinding)
+}
+
+func testRestartAfterTheFinding(t *testing.T) {
 	var d divider
 	var step atomic.Pointer[string]
 	halt := func(at string) { step.Store(&at) }
@@ -301,7 +307,10 @@ func TestSlowRestartAfterTheFinding(t *testing.T) {
 // A stopped replica misses a verdict against it and learns of it while opening, before the node has
 // registered it. It is rebuilt like any other.
 func TestSlowFoundWhileItIsOpened(t *testing.T) {
-	t.Parallel()
+	simulate(t, testFoundWhileItIsOpened)
+}
+
+func testFoundWhileItIsOpened(t *testing.T) {
 	var d divider
 	var bad *member
 	nodes := checked(t, func(name string, cfg *node.Config) {
@@ -336,7 +345,10 @@ func TestSlowFoundWhileItIsOpened(t *testing.T) {
 // If evidence can't be written, as on a full disk, the node retries. Until then the replica is
 // neither served nor replaced, and its log is paused.
 func TestEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
-	t.Parallel()
+	simulate(t, testEvidenceIsWrittenWhenTheDiskTakesIt)
+}
+
+func testEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
 		cfg.ScrubEvery = 0
@@ -365,7 +377,10 @@ func TestEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
 
 // Running digests are still compared during a scrub, which may take most of a day.
 func TestSlowRunningDigestsAreComparedDuringAScrub(t *testing.T) {
-	t.Parallel()
+	simulate(t, testRunningDigestsAreComparedDuringAScrub)
+}
+
+func testRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
 		cfg.ScrubBytes = 100 << 10

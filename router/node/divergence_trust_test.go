@@ -19,7 +19,10 @@ import (
 // If no majority agrees, the group refuses writes (503 diverged) until an operator chooses a
 // replica. Status asks for that choice.
 func TestSlowNoMajorityRefusesWrites(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNoMajorityRefusesWrites)
+}
+
+func testNoMajorityRefusesWrites(t *testing.T) {
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
 		cfg.ScrubEvery = 0
@@ -68,7 +71,10 @@ func total(nodes []*member, prefix string) (sum int) {
 // A check and two other operators are under way when an operator chooses. None may undo the choice, and
 // the other replicas are rebuilt even if only the primary knows of their removal.
 func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
-	t.Parallel()
+	simulate(t, testLateVerdictsKeepTheChoice)
+}
+
+func testLateVerdictsKeepTheChoice(t *testing.T) {
 	var d divider
 	var delayed atomic.Pointer[string] // the step at which the next arrival waits
 	resume := make(chan struct{})
@@ -118,7 +124,10 @@ func (m *member) knowsOfHold() {
 
 // The primary of a held group scrubs again and again, and each scrub cancels the one before.
 func TestSlowTrustOutlastsThePrimarysScrubs(t *testing.T) {
-	t.Parallel()
+	simulate(t, testTrustOutlastsThePrimarysScrubs)
+}
+
+func testTrustOutlastsThePrimarysScrubs(t *testing.T) {
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
 		cfg.ScrubBytes = 100 << 10
@@ -141,7 +150,10 @@ func TestSlowTrustOutlastsThePrimarysScrubs(t *testing.T) {
 
 // A loser that restarts doesn't open its replica again. The other loser's vote is needed to remove it.
 func TestSlowALoserStaysWhileAnotherIsStopped(t *testing.T) {
-	t.Parallel()
+	simulate(t, testALoserStaysWhileAnotherIsStopped)
+}
+
+func testALoserStaysWhileAnotherIsStopped(t *testing.T) {
 	var d divider
 	var restarted, replaced atomic.Bool
 	var rounds atomic.Int64 // in which the primary may remove a voter
@@ -207,7 +219,10 @@ func (m *member) equalCopies(count int) {
 }
 
 func TestSlowTrustRebuildsTheStandbysThatDiffer(t *testing.T) {
-	t.Parallel()
+	simulate(t, testTrustRebuildsTheStandbysThatDiffer)
+}
+
+func testTrustRebuildsTheStandbysThatDiffer(t *testing.T) {
 	east, west := heldSites(t)
 	n1 := east[0]
 	n1.denies("POST", "/v1/groups/bank/trust", `{"node": "n4"}`, "node n4 has no copy with a vote: choose n1, n2 or n3")
@@ -224,7 +239,10 @@ func TestSlowTrustRebuildsTheStandbysThatDiffer(t *testing.T) {
 
 // A failover continues from one copy, so nothing differs afterwards.
 func TestSlowAHeldGroupFailsOver(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAHeldGroupFailsOver)
+}
+
+func testAHeldGroupFailsOver(t *testing.T) {
 	east, west := heldSites(t)
 	each(east, (*member).crash)
 	west[0].failover("west")
@@ -236,7 +254,10 @@ func TestSlowAHeldGroupFailsOver(t *testing.T) {
 // The chosen state must be on disk, because the log may lead to another. And the losers, who elect one of
 // themselves meanwhile, must give the group back.
 func TestSlowTheChosenNodeCrashes(t *testing.T) {
-	t.Parallel()
+	simulate(t, testTheChosenNodeCrashes)
+}
+
+func testTheChosenNodeCrashes(t *testing.T) {
 	var d divider
 	var back atomic.Bool
 	nodes := checked(t, func(name string, cfg *node.Config) {
