@@ -42,7 +42,7 @@ type logStoreFactory struct {
 	wrote func([]raftpb.Update)
 	// timed, if not nil, receives the duration of each write.
 	timed func(time.Duration)
-	// stalled, if not nil, receives an error if a write never ends.
+	// stalled, if not nil, receives an error if a write never ends, or if one of lateCommits fails.
 	stalled func(error)
 	// forFollower, if not nil, reports whether a replica reads its log from an entry on for a follower.
 	forFollower func(shard, replica, from uint64) bool
@@ -75,6 +75,8 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 	if f.stalled != nil {
 		s.stalls = newStallWatch(workers)
 		go s.stalls.run(stallInterval, f.stalled)
+		s.late = newLateCommits()
+		go s.late.run(s, f.stalled)
 	}
 	if f.opened != nil {
 		f.opened(s)
@@ -83,7 +85,7 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 }
 
 // logStore avoids syncing the disk only to record the commit index. If nothing else has changed, it
-// holds the new state back and adds it to the next necessary write.
+// holds the new state back and adds it to the next necessary write. If none comes, lateCommits writes it.
 //
 // A restart needs the index in two cases, so it is written then. A snapshot's index must not be above
 // it. And a replica that forgot a change of members could wait forever for the vote of a removed one.
@@ -96,8 +98,9 @@ type logStore struct {
 	forFollower func(shard, replica, from uint64) bool
 	hasRoom     func(shard, from uint64) bool
 	voterLacks  func(shard, from uint64) bool
-	stalls      *stallWatch // nil: stuck writes are not reported
-	unsealed    atomic.Bool // see Host.Unsealed
+	stalls      *stallWatch  // nil: stuck writes are not reported
+	late        *lateCommits // nil: an index is held back until the next write
+	unsealed    atomic.Bool  // see Host.Unsealed
 	sealing     sync.Mutex
 
 	// The library's workers hold writing shared, this wrapper's writes for groups hold it alone. Otherwise
@@ -110,10 +113,11 @@ type logStore struct {
 
 // hardState is a replica's state on disk.
 type hardState struct {
-	written  raftpb.State
-	held     raftpb.State // differs from written only in a newer commit index; empty if nothing is held back
-	paced    pace         // limits reads for followers
-	removals removals
+	written   raftpb.State
+	held      raftpb.State // differs from written only in a newer commit index; empty if nothing is held back
+	heldSince time.Time    // when held was last empty
+	paced     pace         // limits reads for followers
+	removals  removals
 }
 
 // votes reports whether the replica is a voter in its last snapshot.
@@ -173,6 +177,10 @@ func (s *logStore) prepareUpdate(u *raftpb.Update) (raftpb.Update, bool) {
 		if h.paced.commit = u.State.Commit; u.State.Commit > max(h.written.Commit, h.held.Commit) {
 			h.paced.committed = time.Now()
 		}
+		if raftpb.IsEmptyState(h.held) {
+			h.heldSince = time.Now()
+			s.late.wake()
+		}
 		h.held = u.State
 		needed = needed || u.State.Term != h.written.Term || u.State.Vote != h.written.Vote
 	}
@@ -204,21 +212,26 @@ func (s *logStore) SaveSnapshots(updates []raftpb.Update) error {
 	return s.ILogDB.SaveSnapshots(updates)
 }
 
-// writeHeld writes what was held back for a replica.
-func (s *logStore) writeHeld(key replicaKey) error {
+// writeHeld writes what was held back for some replicas, with one sync.
+func (s *logStore) writeHeld(keys ...replicaKey) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
+	var updates []raftpb.Update
 	s.mu.Lock()
-	h := s.replicas[key]
-	if h == nil || raftpb.IsEmptyState(h.held) {
-		s.mu.Unlock()
+	for _, key := range keys {
+		h := s.replicas[key]
+		if h == nil || raftpb.IsEmptyState(h.held) {
+			continue
+		}
+		updates = append(updates, raftpb.Update{ShardID: key.shard, ReplicaID: key.replica, State: h.held})
+		h.written, h.held = h.held, raftpb.State{}
+	}
+	s.mu.Unlock()
+	if len(updates) == 0 {
 		return nil
 	}
-	state := h.held
-	h.written, h.held = state, raftpb.State{}
-	s.mu.Unlock()
 	defer s.stalls.write(s.own)()
-	return s.ILogDB.SaveRaftState([]raftpb.Update{{ShardID: key.shard, ReplicaID: key.replica, State: state}}, s.own)
+	return s.ILogDB.SaveRaftState(updates, s.own)
 }
 
 // state returns the replica's latest term and commit index, written or not; zeros if none are known.
@@ -248,6 +261,7 @@ func (s *logStore) RemoveNodeData(shard, replica uint64) error {
 // Close writes everything that was held back, so that a replica continues where it was.
 func (s *logStore) Close() error {
 	defer s.stalls.close()
+	s.late.close()
 	s.mu.Lock()
 	keys := make([]replicaKey, 0, len(s.replicas))
 	for key := range s.replicas {

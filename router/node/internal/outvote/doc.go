@@ -13,6 +13,12 @@
 // A replica that has left its group can't ask. Package reconcile keeps its state and its timeline until
 // Timeline.Judge can tell. It does the same with a duplicate of a state that a snapshot replaces in doubt.
 //
+// # What it can't find
+//
+// A log's last entries look the same whether they were acknowledged or not. A follower hears of a commit with the next
+// heartbeat at the latest, and each replica writes that within 0.2 s. A replica that crashes earlier is found only if the
+// group lacks an older entry too. To close that gap, a majority would have to sync each commit before it is acknowledged.
+//
 // # What it never does
 //
 // It never decides which history is right, and never makes a replica wait long for an answer. Before format 8,
