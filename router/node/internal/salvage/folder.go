@@ -17,6 +17,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/former"
 	"lockstep/txlog/system"
 )
 
@@ -215,22 +216,16 @@ func (names shardNames) of(shard uint64) string {
 	return cmp.Or(names[shard], fmt.Sprint("shard-", shard))
 }
 
-// groupNames reads only the names from the file in which package reconcile lists a node's copies.
+// groupNames reads the names from a node's ledger.
 func groupNames(dir *datadir.Dir) (shardNames, error) {
-	var file struct {
-		Groups               shardNames
-		Lost, Spare, Singles []struct {
-			Group string
-			Shard uint64
-		}
-	}
-	if err := dir.ReadJSON("shards.json", &file); err != nil {
+	var ledger former.Ledger
+	if err := dir.ReadJSON("shards.json", &ledger); err != nil {
 		return nil, fmt.Errorf("%w: move that file away, and the groups are listed by their numbers", err)
 	}
 	names := shardNames{}
-	for _, c := range slices.Concat(file.Lost, file.Spare, file.Singles) {
-		names[c.Shard] = c.Group
+	for _, c := range ledger.In(former.Lost, former.Dropping, former.Spare) {
+		names[c.Of.Shard] = c.Group
 	}
-	maps.Copy(names, file.Groups)
+	maps.Copy(names, ledger.Groups)
 	return names, nil
 }
