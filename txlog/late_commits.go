@@ -8,7 +8,7 @@ import (
 )
 
 // commitDelay is how long a commit index waits for a write that takes it along. Its own write begins within twice that time.
-// So a busy group pays nothing, and all idle groups together at most ten syncs a second.
+// So a busy group causes no sync, and all idle groups together at most ten a second. All writes of the host wait for these.
 const commitDelay = 100 * time.Millisecond
 
 // lateCommits writes the commit indexes that a logStore holds back for idle groups.

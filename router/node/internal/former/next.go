@@ -33,6 +33,21 @@ import (
 //	that a snapshot replaced               primary's timeline contradicts
 //	                                       its own or is too short to tell
 //
+// # Data that isn't listed
+//
+// Any other copy that stops is Doubted. It stays in the folder aside until its group's primary confirms that the group has
+// all that the copy had committed. The node deletes a confirmed copy as follows.
+//
+//	copy                                       is deleted                                       rule
+//	-----------------------------------------  -----------------------------------------------  ----------
+//	it moved away, or a snapshot replaced it   at once                                          Confirmed
+//	a standby on this node succeeds it         when that standby is current                     Superseded
+//	a voter on this node succeeds it           when that voter is current, and a later          Superseded
+//	                                           predecessor is confirmed too
+//	a Spare: a failover to this site chose     when this node's new replica is current; at      FailedOver
+//	another copy as its source                 once if the node gets none, even while the
+//	                                           source is the group's only current copy
+//
 // # The exceptions
 //
 //  1. Unreadable: a copy that wrote what the majority wrote, and then became unreadable, is deleted.
