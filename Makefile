@@ -14,7 +14,7 @@ export CGO_ENABLED = 0
 # Your own context must not send a test's commands to a real cluster.
 export LOCKSTEP_CONTEXT = none
 
-.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted worlds accidents backup-cost batches network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted simulate worlds accidents backup-cost batches network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 BUILD = version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/
@@ -121,6 +121,13 @@ planted:
 	go test ./bench -count=1 -run TestEachCheckFindsItsBug -planted -v -timeout 1h
 	go test ./router/node/internal/worlds -count=1 -run TestTheBriefRunFindsEachBug -planted -v -timeout 1h
 	go test ./router/node/internal/accidents -count=1 -run TestTheBriefRunFindsEachBug -planted -v -timeout 1h
+
+# Simulate lives of clusters until TIME has passed, and keep the log of a failure in bin/simulation.
+# SEED=7 begins with that seed instead of a random one, and TIME=0 runs only one life.
+simulate: SEED = 0
+simulate:
+	go test ./router/node/internal/simulation -count=1 -run TestLives -v -timeout 0 \
+		-simulate.time $(TIME) -simulate.seed $(SEED) -simulate.logs '$(CURDIR)/bin/simulation'
 
 # Restore a cluster's backup after accidents, for 200 seeds. Takes minutes.
 accidents:

@@ -59,6 +59,7 @@ var layers = []string{
 	"bench/await",
 	"txlog/child",
 	"router/node/internal/accidents",
+	"router/node/internal/simulation",
 	"router/node/internal/worlds",
 	"router/node/internal/planted",
 	"router/node", // the composition root

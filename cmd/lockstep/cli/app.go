@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"runtime"
 	"strings"
 
@@ -21,7 +22,13 @@ type App struct {
 	running *cobra.Command // its connection names the context in questions
 	started bool           // the command line was parsed, so errors are no longer usage errors
 	fitting fitting
+
+	// Transport replaces the network for the commands' clients, in a simulation. It is usually nil.
+	Transport http.RoundTripper
 }
+
+// transportKey finds App.Transport in the context of a command.
+type transportKey struct{}
 
 // New returns an app that protects terminals from the control characters in its output.
 func New(in io.Reader, out, errs io.Writer) *App {
@@ -35,7 +42,7 @@ func (a *App) Execute(root *cobra.Command, args []string) int {
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	root.SetArgs(args)
-	cmd, err := root.ExecuteContextC(context.Background())
+	cmd, err := root.ExecuteContextC(context.WithValue(context.Background(), transportKey{}, a.Transport))
 	if err == nil {
 		return ExitDone
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"net/http"
 	"os"
 	"os/signal"
 	"sync"
@@ -125,6 +126,7 @@ func (c *Connection) Client() (*client.Client, error) {
 	if lendsCert || lendsToken {
 		cfg.MayFetch = used.mayFetch(cfg.TLS != nil)
 	}
+	cfg.Transport = c.transport()
 	aimAtOwner(&cfg)
 	if err := c.asUser(&cfg); err != nil {
 		return nil, err
@@ -134,6 +136,15 @@ func (c *Connection) Client() (*client.Client, error) {
 		return nil, Usagef("%s: %w", source, err)
 	}
 	return cl, nil
+}
+
+// transport returns App.Transport, if an app runs the command.
+func (c *Connection) transport() http.RoundTripper {
+	if c.command == nil || c.command.Context() == nil {
+		return nil
+	}
+	transport, _ := c.command.Context().Value(transportKey{}).(http.RoundTripper)
+	return transport
 }
 
 // outageNotice reports failures that last longer than a failover, once for each series of them.

@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"os/user"
 	"runtime"
+	"sync"
 	"syscall"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 )
 
 // UntilSignal returns a context that ends at SIGINT, SIGTERM or a signal in more. A second signal
-// exits at once, with the code that shells use for it.
+// exits at once, with the code that shells use for it. After the context is cancelled, signals act as they did before.
 func UntilSignal(ctx context.Context, more ...os.Signal) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 2)
@@ -30,7 +31,11 @@ func UntilSignal(ctx context.Context, more ...os.Signal) (context.Context, conte
 			os.Exit(128 + int(s))
 		}
 	}()
-	return ctx, cancel
+	return ctx, sync.OnceFunc(func() {
+		cancel()
+		signal.Stop(signals)
+		close(signals)
+	})
 }
 
 // OutliveReaders makes writes to a closed standard output or error fail, instead of ending the process.

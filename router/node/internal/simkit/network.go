@@ -79,12 +79,26 @@ func (n *Network) CutOneWay(from, to netip.Addr) {
 func (n *Network) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	for _, l := range n.links {
+		n.heal(l)
+	}
+}
+
+// HealOneWay ends one cut.
+func (n *Network) HealOneWay(from, to netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.heal(n.link(from, to))
+}
+
+func (n *Network) heal(l *link) {
+	if !l.isCut() {
+		return
+	}
 	for c := range n.conns {
 		c.giveUpIfDue()
 	}
-	for _, l := range n.links {
-		l.cutAt = time.Time{}
-	}
+	l.cutAt = time.Time{}
 	n.wakeReaders()
 }
 

@@ -1,0 +1,158 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/router/api"
+	"lockstep/router/client"
+	"lockstep/router/node"
+	"lockstep/router/node/config"
+)
+
+const (
+	copiesPerGroup = 3
+	// siteDelay is the time that bytes need from one site to the other.
+	siteDelay = 10 * time.Millisecond
+)
+
+var groups = []string{"left", "right"}
+
+// layout describes a seed's cluster.
+type layout struct {
+	Sites        []string // the first one is active at the beginning
+	NodesPerSite int
+	// SnapshotEntries is low in most lives, so that returning nodes are sent whole states. 0 is the default.
+	SnapshotEntries uint64
+}
+
+func drawLayout(d dice) layout {
+	all := []layout{
+		{Sites: []string{"east"}, NodesPerSite: 3},
+		{Sites: []string{"east"}, NodesPerSite: 3},
+		{Sites: []string{"east"}, NodesPerSite: 4},
+		{Sites: []string{"east"}, NodesPerSite: 5},
+		{Sites: []string{"east", "west"}, NodesPerSite: 3},
+		{Sites: []string{"east", "west"}, NodesPerSite: 3},
+	}
+	drawn := pick(d, filter(all, func(y layout) bool { return len(y.episodes()) > 0 }))
+	drawn.SnapshotEntries = pick(d, []uint64{0, 30, 200})
+	return drawn
+}
+
+func (y layout) hasStandby() bool { return len(y.Sites) > 1 }
+
+// found starts a new cluster on new machines.
+func (l *life) found() {
+	for _, site := range l.layout.Sites {
+		for range l.layout.NodesPerSite {
+			l.addMachine(site)
+		}
+	}
+	l.operator.until("the new cluster is complete", l.operator.everyStatus(l.hasAllNodes))
+	if l.layout.hasStandby() {
+		l.operator.insist("site standby " + l.layout.Sites[1])
+	}
+}
+
+// addMachine starts a new node. It founds a cluster if no other is in service.
+func (l *life) addMachine(site string) *machine {
+	m := &machine{life: l, name: fmt.Sprint("n", len(l.machines)+1), site: site, address: l.network.NewMachine(), cfg: node.Defaults()}
+	m.cfg.Name = m.name
+	m.cfg.Data = l.t.TempDir()
+	m.cfg.HTTP = m.http()
+	m.cfg.Raft = m.raft()
+	m.cfg.Labels = map[string]string{"site": site}
+	m.cfg.Join = l.raftAddressesBesides(m)
+	m.cfg.Bootstrap = len(m.cfg.Join) == 0
+	m.cfg.BackupCluster = config.Continuous
+	m.cfg.BackupDir = l.vault
+	m.cfg.MemTableBytes = 8 << 20 // clearing larger ones would be most of the work of a start
+	m.cfg.Overrides.SnapshotEntries = l.layout.SnapshotEntries
+	m.cfg.Overrides.Disk = func(context.Context, string) (free, total uint64, err error) { return 50 << 30, 100 << 30, nil }
+	for _, other := range l.machines {
+		if other.site != site {
+			l.network.SetDelay(m.address, other.address, siteDelay)
+		}
+	}
+	l.machines = append(l.machines, m)
+	m.start()
+	return m
+}
+
+func (l *life) createGroups() {
+	for _, group := range groups {
+		l.operator.insist(fmt.Sprintf("group create %s --copies %d", group, copiesPerGroup))
+		l.must(l.operator.request(func(ctx context.Context, c *client.Client) error {
+			if _, err := c.PutSchema(ctx, group, []byte(schema), client.SchemaOptions{}); err != nil {
+				return err
+			}
+			_, err := c.Topic(group, topic).Consumer(consumer).Put(ctx, client.ConsumerConfig{Lease: lease, Attempts: 1000})
+			return err
+		}))
+	}
+	l.operator.heal()
+}
+
+func (l *life) machinesThatAre(f fate) []*machine {
+	return filter(l.machines, func(m *machine) bool { return m.fate == f })
+}
+
+func (l *life) machinesIn(site string) []*machine {
+	return filter(l.machinesThatAre(inService), func(m *machine) bool { return m.site == site })
+}
+
+func (l *life) machinesBesides(some ...*machine) []*machine {
+	return filter(l.machinesThatAre(inService), func(m *machine) bool { return !slices.Contains(some, m) })
+}
+
+func (l *life) machine(name string) *machine {
+	return l.machines[slices.IndexFunc(l.machines, func(m *machine) bool { return m.name == name })]
+}
+
+func (l *life) raftAddressesBesides(m *machine) (all []string) {
+	for _, other := range l.machinesBesides(m) {
+		all = append(all, other.raft())
+	}
+	return all
+}
+
+func httpAddresses(machines []*machine) (all []string) {
+	for _, m := range machines {
+		all = append(all, m.http())
+	}
+	return all
+}
+
+// voters returns the machines that vote in a group or in the catalog.
+func (l *life) voters(s *api.ClusterStatus, group string) (all []*machine) {
+	if group == catalogName {
+		for _, name := range s.Catalog.Voters {
+			all = append(all, l.machine(name))
+		}
+	}
+	for _, p := range copiesOf(s, group) {
+		if p.Votes {
+			all = append(all, l.machine(p.Node))
+		}
+	}
+	return all
+}
+
+func copiesOf(s *api.ClusterStatus, group string) []api.PartitionStatus {
+	for _, g := range s.Groups {
+		if g.Name == group {
+			return g.Partitions
+		}
+	}
+	return nil
+}
+
+// freeMachines returns those of a site that have no copy of a group.
+func (l *life) freeMachines(s *api.ClusterStatus, group, site string) []*machine {
+	return filter(l.machinesIn(site), func(m *machine) bool {
+		return !slices.ContainsFunc(copiesOf(s, group), func(p api.PartitionStatus) bool { return p.Node == m.name })
+	})
+}

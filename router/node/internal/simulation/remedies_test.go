@@ -1,0 +1,217 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/router/node/monitor"
+)
+
+// advice is a command that a status has named.
+type advice struct {
+	status  *api.ClusterStatus
+	command string // without the program's name
+	subject string // its group, node or site
+}
+
+// remedies are the commands that the operator knows. follow reports false if a command's condition isn't met.
+var remedies = []struct {
+	pattern *regexp.Regexp
+	follow  func(*operator, advice) bool
+}{
+	{command(`site failover (\w+)`), (*operator).failOver},
+	{command(`site override (\w+)`), (*operator).overrideFence},
+	{command(`group recover (\w+)`), (*operator).recoverGroup},
+	{command(`node replace (\w+) --with NODE`), (*operator).replaceNode},
+	{command(`node remove (\w+)`), (*operator).replaceNode},
+	{command(`partition promote (\w+) NODE`), (*operator).promoteCopy},
+	{command(`partition add (\w+) NODE`), (*operator).addCopy},
+	{command(`group repair (\w+)@\d+ --apply`), (*operator).justRun},
+	{command(`schedule resume (\w+)`), (*operator).justRun},
+	{command(`(cluster) resume`), (*operator).confirm},
+}
+
+func command(pattern string) *regexp.Regexp { return regexp.MustCompile("lockstep (" + pattern + ")") }
+
+// followStatus asks any node for its status, and follows the first remedy that applies.
+func (o *operator) followStatus() {
+	s, err := o.statusAt(o.servers()[0])
+	if err != nil {
+		return // the next look asks another node
+	}
+	for _, trouble := range s.Troubles {
+		for _, remedy := range remedies {
+			found := remedy.pattern.FindStringSubmatch(trouble.Do)
+			if found != nil && remedy.follow(o, advice{s, found[1], found[2]}) {
+				o.tell("that was the advice of %s for: %s", s.Node, trouble.What)
+				return
+			}
+		}
+	}
+}
+
+func (o *operator) justRun(a advice) bool {
+	o.try(a.command)
+	return true
+}
+
+func (o *operator) confirm(a advice) bool {
+	o.try(a.command + " --yes")
+	return true
+}
+
+func (o *operator) failOver(a advice) bool {
+	if len(o.machinesBesides(o.machinesIn(a.subject)...)) > 0 {
+		return false // the other site isn't lost
+	}
+	var plan api.FailoverPlan
+	if o.show(a.command+" --plan", &plan) != nil {
+		return true
+	}
+	for _, g := range plan.Groups {
+		o.history.announce(g.Group, g.Revision)
+	}
+	return o.confirm(a)
+}
+
+// overrideFence is for nodes that wait for a site whose majority is away, while its rest serves.
+func (o *operator) overrideFence(a advice) bool {
+	fenced := o.machinesIn(a.subject)
+	rest := o.machinesBesides(fenced...)
+	onlyAMinorityIsLeft := len(rest) > 0 && 2*len(rest) < o.layout.NodesPerSite
+	if !onlyAMinorityIsLeft || o.machine(a.status.Node).site != a.subject {
+		return false
+	}
+	_, _ = o.runAt(shuffled(o.whims, fenced), a.command+" --yes") // after a failure, the status advises it again
+	return true
+}
+
+func (o *operator) recoverGroup(a advice) bool {
+	majorityIsLost := len(o.machinesThatAre(outOfReach)) > 0 && !o.hasMajority(a.status, a.subject)
+	if !majorityIsLost && !o.history.hadOldMajority {
+		return false
+	}
+	var plan api.RecoveryPlan
+	if o.show(a.command+" --plan", &plan) != nil {
+		return true
+	}
+	o.history.announce(plan.Group, plan.Revision)
+	return o.confirm(a)
+}
+
+func (o *operator) replaceNode(a advice) bool {
+	m := o.machine(a.subject)
+	if m.fate != destroyed {
+		return false
+	}
+	o.try(strings.Replace(a.command, "NODE", o.successorOf(m).name, 1))
+	return true
+}
+
+func (o *operator) successorOf(m *machine) *machine {
+	if o.successors[m] == nil {
+		o.successors[m] = o.addMachine(m.site)
+	}
+	return o.successors[m]
+}
+
+func (o *operator) promoteCopy(a advice) bool {
+	for _, p := range copiesOf(a.status, a.subject) {
+		if p.Kind == api.KindStandby && o.machine(p.Node).site == o.votingSite(a) {
+			o.try(strings.Replace(a.command, "NODE", p.Node, 1))
+			return true
+		}
+	}
+	return false
+}
+
+func (o *operator) addCopy(a advice) bool {
+	free := o.freeMachines(a.status, a.subject, o.votingSite(a))
+	if len(free) == 0 {
+		return false
+	}
+	o.try(strings.Replace(a.command, "NODE", pick(o.whims, free).name, 1))
+	return true
+}
+
+func (o *operator) votingSite(a advice) string {
+	voters := o.voters(a.status, a.subject)
+	if len(voters) == 0 {
+		return ""
+	}
+	return voters[0].site
+}
+
+// tendEndedNodes does what the last line of a node's log says. A node with a sound folder must not end for good.
+func (o *operator) tendEndedNodes() {
+	for _, m := range o.machinesThatAre(inService) {
+		err := m.failure()
+		if err == nil {
+			continue
+		}
+		o.tell("%s has ended: %v", m, err)
+		switch {
+		case !node.Final(err): // a service manager starts it again
+			m.crash()
+			m.start()
+		case errors.Is(err, monitor.ErrRemoved) && o.successors[m] != nil:
+			m.destroy()
+		case m.hasWrongFolder && strings.Contains(err.Error(), "--replace"):
+			m.loseDisk()
+			m.hasWrongFolder = false
+			m.cfg.Replace = true
+			m.start()
+		default:
+			o.fail(fmt.Errorf("%s has ended for good: %w", m, err))
+		}
+	}
+}
+
+// salvage reads all set-aside data that the status offers, and discards it.
+func (o *operator) salvage() error {
+	if !slices.ContainsFunc(o.status().Troubles, offersSalvage) {
+		return nil
+	}
+	for {
+		var list api.SetAsideList
+		err := o.show("group salvage", &list)
+		switch {
+		case err != nil:
+			return err
+		case len(list.Missing) > 0:
+			return fmt.Errorf("the set-aside data of %v isn't listed", list.Missing)
+		case len(list.Copies) == 0:
+			return nil
+		}
+		if err := o.salvageCopy(list.Copies[0]); err != nil {
+			return err
+		}
+	}
+}
+
+func (o *operator) salvageCopy(c api.SetAside) error {
+	chosen := fmt.Sprintf("group salvage %s --id %s", c.Group, c.ID)
+	if slices.Contains(groups, c.Group) {
+		o.forks++
+		fork := fmt.Sprint("lost-", o.forks)
+		if _, err := o.run(chosen + " --limit 1 --as " + fork); err != nil {
+			return err
+		}
+		found, err := o.read(fork)
+		if err != nil {
+			return err
+		}
+		o.history.setAside[c.Group] = append(o.history.setAside[c.Group], found)
+		if o.history.hadOldMajority {
+			o.history.announce(c.Group, c.Kept)
+		}
+		o.insist("group delete " + fork + " --yes")
+	}
+	_, err := o.run(chosen + " --discard --yes")
+	return err
+}
