@@ -43,7 +43,8 @@
 // series and traces are small libraries.
 //
 // nodetest helps to test a part alone. The other packages for tests are in internal: simkit runs whole nodes in
-// simulated time, accidents checks backups, worlds checks tenants, and planted gives such tests bugs to find.
+// simulated time, simulation checks a cluster's life, accidents checks backups, worlds checks tenants,
+// and planted gives such tests bugs to find.
 //
 // A group's Raft log is a shard, and the leader of that log is the group's primary. A witness is
 // a member that votes but has no data. The system group stores the catalog.

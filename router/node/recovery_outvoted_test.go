@@ -391,6 +391,9 @@ func testAWitnessStopsTheOldFolderThatHasOutvotedIt(t *testing.T) {
 	for _, group := range []string{"system", "bank"} {
 		found := map[string]string{"system": "the catalog's leader lacks", "bank": "the primary lacks"}[group]
 		awaits(t, "n1 says that "+found, func() bool { return strings.Contains(log.String(), found) })
+		for _, m := range []*member{n1, n3} {
+			m.answerHas("", "/v1/status", "lockstep group recover "+group)
+		}
 		n3.answerHas("", "/v1/groups/"+group+"/recover", `"token"`)
 		n3.rebuild(group)
 	}

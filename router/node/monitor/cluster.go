@@ -25,7 +25,7 @@ func (mon *Monitor) Status() api.ClusterStatus {
 	for _, row := range cat.Nodes {
 		s.Nodes = append(s.Nodes, mon.nodeStatus(row, states))
 	}
-	s.Catalog = mon.CatalogHealth(cat)
+	s.Catalog = mon.withoutOutvoted(cat, mon.CatalogHealth(cat))
 	s.Open = !cat.Directory().On && (config.Exposed(mon.Self.Config.HTTPListen) || slices.ContainsFunc(cat.Nodes, func(row catalog.Node) bool { return config.Exposed(row.HTTP) }))
 	s.Format = mon.Format()
 	for i := range s.Groups {
@@ -202,6 +202,29 @@ func (mon *Monitor) CatalogHealth(cat *catalog.Catalog) api.CatalogStatus {
 		s.Status = api.HealthNoQuorum
 		s.Reason = fmt.Sprintf("%d of the %d nodes that vote on it are there; %s", present, len(s.Voters), strings.Join(away, ", "))
 	}
+	return s
+}
+
+// withoutOutvoted corrects the catalog's health if its majority depends on outvoted replicas. Their nodes
+// answer, but only a majority of the others could replace them.
+func (mon *Monitor) withoutOutvoted(cat *catalog.Catalog, s api.CatalogStatus) api.CatalogStatus {
+	var outvoted []string
+	for _, row := range cat.Nodes {
+		isCounted := slices.Contains(s.Voters, row.Name) && !slices.Contains(s.Away, row.Name)
+		if !isCounted {
+			continue
+		}
+		if report, _ := mon.CachedReport(row.ID); report.CatalogOutvoted {
+			outvoted = append(outvoted, row.Name)
+		}
+	}
+	usable := len(s.Voters) - len(s.Away) - len(outvoted)
+	if len(outvoted) == 0 || 2*usable > len(s.Voters) {
+		return s
+	}
+	s.Status = api.HealthNoQuorum
+	s.Reason = fmt.Sprintf("%d of the %d nodes that vote on it can commit; the copy on %s was outvoted",
+		usable, len(s.Voters), api.JoinNames(outvoted, "and"))
 	return s
 }
 

@@ -76,6 +76,8 @@ type NodeReport struct {
 	// it still has files of a former replica.
 	Catalog uint64   `json:"catalog"`
 	Kept    []uint64 `json:"kept,omitempty"`
+	// CatalogOutvoted means that its replica of the catalog is given up, so its vote commits nothing.
+	CatalogOutvoted bool `json:"catalog_outvoted,omitempty"`
 	// Era is its catalog's, and Failover is the latest one that it has heard of. Promised is the era of a
 	// later one that may have been ordered. Unconfirmed is set until it knows that it has missed none
 	// while it was stopped.

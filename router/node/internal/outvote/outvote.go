@@ -13,6 +13,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
@@ -33,6 +34,7 @@ type Guard struct {
 	Self     *process.Process
 	Replicas interface {
 		Get(name string) *replica.Replica
+		System() *replica.Replica
 	}
 	Monitor interface {
 		Reachable(id txlog.NodeID) bool
@@ -78,8 +80,14 @@ func (g *Guard) Subject() subject.Subject {
 		Name:         "comparisons with the primary",
 		Questions:    subject.Questions{op: g.serve},
 		OnReplica:    g.watch,
+		Report:       g.addToReport,
 		DespitePause: "Clients can write to a paused cluster, so its replicas need the same protection.",
 	}
+}
+
+func (g *Guard) addToReport(r *monitor.NodeReport) {
+	c := g.Replicas.System()
+	r.CatalogOutvoted = c != nil && IsGivenUp(c)
 }
 
 // watch asks each new primary, until the replica closes.
