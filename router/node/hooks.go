@@ -10,7 +10,6 @@ import (
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
-	"lockstep/router/node/due"
 	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
@@ -48,7 +47,6 @@ func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Suggest(uint64(
 
 // ReplicaOpened starts the work that lasts as long as a replica is open.
 func (n hooks) ReplicaOpened(c *replica.Replica) {
-	n.self.Go(func() { due.WhilePrimary(n.self, c, "drops", c.WatchDrops().Step) })
 	n.self.Go(func() { n.leadership.RecordPrimaries(c) })
 	n.self.Go(func() { n.verifier.CheckReused(c) })
 	for _, s := range *n.subjects {

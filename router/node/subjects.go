@@ -37,6 +37,7 @@ func (n *Node) listSubjects() subject.List {
 		}, n.backups.Place()),
 		n.guard.Subject(),
 		n.check.Subject(),
+		dropSubject(),
 	)
 }
 
@@ -129,6 +130,19 @@ func (n *Node) fileSubject() subject.Subject {
 		Name: "files", Since: engine.FormatFiles,
 		ByItself: n.whenDue(replica.FileHousekeeping),
 	}
+}
+
+// dropSubject purges dropped tables and columns when their day is over. A cluster may have been restored for one of them.
+func dropSubject() subject.Subject {
+	type state struct{ watch *replica.DropWatch } // only the replica's one loop uses it
+	step := func(c *replica.Replica) error {
+		s := replica.Local[state](c)
+		if s.watch == nil {
+			s.watch = c.WatchDrops()
+		}
+		return s.watch.Step()
+	}
+	return subject.Subject{Name: "drops", ByItself: subject.Steps{OnPrimary: step}}
 }
 
 // whenDue returns the steps with which each primary follows a schedule.

@@ -56,6 +56,20 @@ func countSteps(ctx context.Context, rows subject.List) (all []*stepCounter) {
 	return all
 }
 
+// restoreEmptyBackup leaves a new cluster paused.
+func (m *member) restoreEmptyBackup() {
+	m.t.Helper()
+	empty := clusterbackup.Point{Version: 1}
+	restore, err := json.Marshal(api.RestoreStep{Point: string(empty.Encode()), Finish: true})
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	awaits(m.t, "the new catalog accepts a restore", func() bool {
+		status, _ := m.as("", "POST", "/v1/cluster/restore", string(restore))
+		return status == 200
+	})
+}
+
 func TestServicesAreHeldBackInARestoredCluster(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "n1")
@@ -73,21 +87,13 @@ func TestServicesAreHeldBackInARestoredCluster(t *testing.T) {
 		acting = append(acting, c.subject)
 		awaits(t, c.subject+" act in a new cluster", func() bool { return c.calls.Load() > 0 })
 	}
-	for _, name := range []string{"tasks", "jobs", "push", "deployments", "mirrors", "topics", "files", "backups of the whole cluster"} {
+	for _, name := range []string{"tasks", "jobs", "push", "deployments", "mirrors", "topics", "files", "drops", "backups of the whole cluster"} {
 		if !slices.Contains(acting, name) {
 			t.Errorf("%s act by themselves, but their row doesn't declare it", name)
 		}
 	}
 
-	empty := clusterbackup.Point{Version: 1}
-	restore, err := json.Marshal(api.RestoreStep{Point: string(empty.Encode()), Finish: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	awaits(t, "the new catalog accepts a restore", func() bool {
-		status, _ := m.as("", "POST", "/v1/cluster/restore", string(restore))
-		return status == 200
-	})
+	m.restoreEmptyBackup()
 	awaits(t, "the steps from before the pause have ended", func() bool { return pausedRounds.Load() >= 3 })
 	for _, c := range counters {
 		c.calls.Store(0)
@@ -104,6 +110,33 @@ func TestServicesAreHeldBackInARestoredCluster(t *testing.T) {
 	for _, c := range counters {
 		awaits(t, c.subject+" act again", func() bool { return c.calls.Load() > 0 })
 	}
+}
+
+func TestARestoredClusterKeepsItsDrops(t *testing.T) { simulate(t, testARestoredClusterKeepsItsDrops) }
+
+func testARestoredClusterKeepsItsDrops(t *testing.T) {
+	// Even a simulated day takes minutes. So for drops, each second counts as a day.
+	var days atomic.Int64
+	m := cluster(t, 1, 0, func(cfg *node.Config) {
+		cfg.Overrides.DropsAfter = func(time.Duration) <-chan time.Time {
+			tick := make(chan time.Time, 1)
+			time.AfterFunc(time.Second, func() { tick <- time.Now().AddDate(0, 0, int(days.Add(1))) })
+			return tick
+		}
+	})[0]
+	m.restoreEmptyBackup()
+	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1"]}`)
+	m.must("PUT", notesPath, notesTable)
+	m.must("PUT", notesPath, "{}")
+	isKept := func() bool { return strings.Contains(m.must("GET", notesPath, ""), `"kept_until"`) }
+
+	dropped := time.Now()
+	awaits(t, "the drop is overdue", func() bool { return time.Since(dropped) > 10*time.Second })
+	if !isKept() {
+		t.Fatal("the drop was purged in the pause")
+	}
+	m.must("POST", "/v1/cluster/resume", "")
+	awaits(t, "the drop has ended", func() bool { return !isKept() })
 }
 
 func TestServicesAreRefusedIfTheyForgetThePause(t *testing.T) {
