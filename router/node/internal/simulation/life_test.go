@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"lockstep/router/node/internal/simkit"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -92,7 +93,8 @@ func (l *life) await(slow func()) {
 	slow()
 }
 
-func (l *life) pause(d time.Duration) { l.await(func() { time.Sleep(d) }) }
+// pause lets simulated time pass, which takes no real time.
+func (l *life) pause(d time.Duration) { l.await(func() { sleep.For(context.Background(), d) }) }
 
 // meanwhile runs something in the background, when it gets the turn.
 func (l *life) meanwhile(run func()) (wait func()) {
