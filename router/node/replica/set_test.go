@@ -306,7 +306,8 @@ func TestARebuildLeavesALaterShardAlone(t *testing.T) {
 }
 
 // The log of an outvoted copy may have acknowledged transactions that its state lacks.
-func TestAnOutvotedCopyKeepsItsLogUntilItIsSetAside(t *testing.T) {
+// Package former keeps the log for as long as the state is in its place.
+func TestAnOutvotedCopyStaysInItsPlaceUntilItsLogIsApplied(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	rs, _, successor := startCatalog(ctx, t)
@@ -318,12 +319,14 @@ func TestAnOutvotedCopyKeepsItsLogUntilItIsSetAside(t *testing.T) {
 	must(t, errors.Join(rs.Dir.SaveEvidence(e), rs.loadEvidence(), rs.Logs().Begin(e.Shard, e.Replica, 5, 1)))
 	obstacle, err := rs.OpenOffline(ctx, e.Group, dir, nil) // it locks the folder
 	must(t, err)
-	if rs.ClearReplaced(ctx); !rs.Logs().HasData(e.Shard, e.Replica) {
-		t.Error("the log was removed before it was applied")
+	rs.ClearReplaced(ctx)
+	if !rs.Dir.Has(e.Shard, e.Replica) || !rs.Logs().HasData(e.Shard, e.Replica) {
+		t.Error("the state or the log is gone before the log was applied")
 	}
 	must(t, obstacle.Close())
-	if rs.ClearReplaced(ctx); rs.Logs().HasData(e.Shard, e.Replica) || rs.Dir.Has(e.Shard, e.Replica) {
-		t.Error("the log or the state is still in its place")
+	rs.ClearReplaced(ctx)
+	if _, err := os.Stat(rs.Dir.QuarantineDir(datadir.ReplicaID{Shard: e.Shard, Replica: e.Replica})); err != nil {
+		t.Error("the state is not quarantined:", err)
 	}
 }
 
