@@ -107,6 +107,10 @@ func (rc *Reconciler) gather(ro *round, f *former.Facts) (former.Ledger, error) 
 	if f.Stage == former.Pruning {
 		f.Cleared = rc.isSwept(f.Catalog)
 		f.Successor = rc.successorIn(f.Catalog, f.Shard)
+		if _, isSpare := ledger.SpareOf(f.Shard); isSpare {
+			g, _ := f.Group()
+			f.SecondCopy = former.HasSecondCopy(f.Catalog, g, rc.Peers)
+		}
 	}
 	return ledger, rc.Self.Ctx.Err() // a stopping node finds no logs
 }

@@ -77,6 +77,7 @@ type Deps struct {
 	Joiner     Joiner
 	Backup     Backup
 	Hooks      Hooks
+	Peers      former.Peers
 	Guard      interface {
 		TimelineOfPrimary(ctx context.Context, cat *catalog.Catalog, group string, shard uint64) outvote.Timeline
 	}

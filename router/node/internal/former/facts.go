@@ -52,6 +52,8 @@ type Facts struct {
 	Discard string
 	// Successor is the replica that runs here and has got entries from the shard's primary, or 0.
 	Successor uint64
+	// SecondCopy is HasSecondCopy for the group of a shard that is Spare.
+	SecondCopy bool
 
 	// Primary is the answer to AskPrimary. It is nil before that step, and empty if no primary answered.
 	Primary *outvote.Timeline

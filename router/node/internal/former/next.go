@@ -44,9 +44,9 @@ import (
 //	a standby on this node succeeds it         when that standby is current                     Superseded
 //	a voter on this node succeeds it           when that voter is current, and a later          Superseded
 //	                                           predecessor is confirmed too
-//	a Spare: a failover to this site chose     when this node's new replica is current; at      FailedOver
-//	another copy as its source                 once if the node gets none, even while the
-//	                                           source is the group's only current copy
+//	a Spare: a failover to this site chose     when this node's new replica is current; if it   FailedOver
+//	another copy as its source                 gets no data, when a copy besides the source is
+//	                                           current, or at once if the group is to have none
 //
 // # The exceptions
 //
@@ -331,12 +331,14 @@ func pruneSpare(l Ledger, f Facts) Step {
 		return none
 	}
 	g, lives := f.Group()
-	_, mine := f.ownReplica(g.Name)
+	own, mine := f.ownReplica(g.Name)
+	getsData := mine && own.Kind != catalog.KindWitness
+	awaitsSecondCopy := !getsData && !f.SecondCopy && len(secondCopies(f.Catalog, g)) > 0
 	data := f.asideOf(l, spare)
 	switch {
-	case mine && f.Current == nil:
+	case getsData && f.Current == nil:
 		return spare.step(AskIfCurrent)
-	case mine && !*f.Current:
+	case getsData && !*f.Current:
 		return none
 	case len(data) == 0:
 		return spare.step(Forget)
@@ -345,6 +347,8 @@ func pruneSpare(l Ledger, f Facts) Step {
 	case !g.Follows(f.Shard):
 		spare.State = Lost // a later recovery may have kept less
 		return spare.step(Record)
+	case awaitsSecondCopy:
+		return none // the source may still be lost
 	}
 	return data[0].remove(RemoveAside, FailedOver)
 }

@@ -114,21 +114,7 @@ func (s *Salvager) isCopied(ctx context.Context, cat *catalog.Catalog, group str
 	if g.Origin == nil {
 		return true // it wasn't rebuilt, so it has no source
 	}
-	return slices.ContainsFunc(cat.Replicas(g.Name), func(p catalog.Replica) bool {
-		return p.Node != g.Origin.NodeID && s.isCurrentAtPeer(g, p)
-	})
-}
-
-// isCurrentAtPeer reports whether another node says that its replica has the group's data, and will keep it.
-func (s *Salvager) isCurrentAtPeer(g catalog.Group, p catalog.Replica) bool {
-	if p.Leaving || !s.Monitor.Reachable(p.Node) {
-		return false
-	}
-	node, _ := s.Monitor.PeerReport(p.Node)
-	r, reported := node.Groups[g.Name]
-	isThatReplica := reported && r.Replica == p.ID && r.Incarnation == g.Incarnation
-	hasTheData := !r.CatchingUp && !r.Witness && r.Diverged == nil
-	return isThatReplica && hasTheData
+	return former.HasSecondCopy(cat, g, s.Monitor)
 }
 
 // sharesHistory reports whether the group's timeline shows that copies which seem to be spares have its transactions,
