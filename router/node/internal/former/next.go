@@ -8,7 +8,7 @@ import (
 	"lockstep/router/node/internal/outvote"
 )
 
-// This file has every decision to delete a former copy.
+// This file has every decision to delete a former copy. What is listed is decided earlier, by Ledger.Follow.
 //
 // # The invariant
 //
@@ -47,6 +47,14 @@ import (
 //	a Spare: a failover to this site chose     when this node's new replica is current; if it   FailedOver
 //	another copy as its source                 gets no data, when a copy besides the source is
 //	                                           current, or at once if the group is to have none
+//
+// A deleted group's copy goes unread, unless it is listed (GroupDeleted). A log goes before its state: when that state
+// has executed it (LogApplied), or when the state is quarantined and a successor has got entries (LogOfGroup).
+//
+// # What is decided elsewhere
+//
+// A snapshot overwrites the state of a running replica, if package outvote allows it. Package selfcheck begins new logs
+// and states when an operator salvages a damaged folder. All other removals are of files that are unfinished or duplicates.
 //
 // # The exceptions
 //
