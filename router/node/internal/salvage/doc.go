@@ -18,6 +18,8 @@
 // A removed node can't answer. The catalog remembers what it had set aside (removed.go), and a Folder reads its
 // data without a cluster (folder.go, scratch.go).
 //
+// A fork of a group that is reserved for admins stays reserved (reserved.go).
+//
 // # What it never does
 //
 // It never puts a lost transaction back into its group, and it never brings back a token, role or task.

@@ -103,6 +103,10 @@ func (f *Folder) Salvage(ctx context.Context, spec api.SalvageSpec, out io.Write
 	if err != nil {
 		return page, err
 	}
+	from := origin{group: c.group, node: f.dir.Identity.Name, taken: time.Now()}
+	if out != nil {
+		from.reserved = f.isReserved(ctx, c.group)
+	}
 	err = f.scratch.read(ctx, c, func(part *partition.Partition, found condition) error {
 		page.From = f.describe(c, found)
 		if found.incomplete != "" {
@@ -117,7 +121,7 @@ func (f *Folder) Salvage(ctx context.Context, spec api.SalvageSpec, out io.Write
 		if out == nil {
 			return nil
 		}
-		return record(ctx, part, origin{group: c.group, node: f.dir.Identity.Name, taken: time.Now()}, out)
+		return record(ctx, part, from, out)
 	})
 	return page, err
 }

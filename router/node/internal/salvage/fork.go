@@ -147,10 +147,16 @@ func (s *Salvager) freeNodes(cat *catalog.Catalog) (free int) {
 type origin struct {
 	group, node string
 	taken       time.Time
+	// reserved means that a catalog is known to reserve the group for the cluster's admins.
+	reserved bool
 }
 
 // record writes a state as a recording without entries.
 func record(ctx context.Context, part *partition.Partition, from origin, w io.Writer) error {
+	settings, err := recordedSettings(part, from)
+	if err != nil {
+		return err
+	}
 	state, err := part.Freeze()
 	if err != nil {
 		return err
@@ -164,6 +170,7 @@ func record(ctx context.Context, part *partition.Partition, from origin, w io.Wr
 		Program:     version.String(),
 		TakenMillis: now,
 		Snapshot:    true,
+		Settings:    settings,
 		Language:    uint64(p.Language),
 		From: recording.Position{
 			Index: p.Index, Revision: p.Revision, TimeMillis: p.StampMillis, Schema: p.Schema, Running: p.Digest,

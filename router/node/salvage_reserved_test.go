@@ -1,0 +1,65 @@
+package node_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"lockstep/engine/recording"
+	"lockstep/router/api"
+	"lockstep/router/callers"
+	"lockstep/router/node"
+	"lockstep/router/node/datadir"
+)
+
+// salvageFromFolder returns the recording of a group's only copy in a stopped node's folder.
+func (m *member) salvageFromFolder(group string) (api.SetAside, []byte) {
+	m.t.Helper()
+	var file bytes.Buffer
+	page, err := node.SalvageFolder(m.t.Context(), m.cfg.Data, api.SalvageSpec{Group: group, Limit: 1}, &file)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return page.From, file.Bytes()
+}
+
+func TestSlowASalvagedGroupStaysReservedForAdmins(t *testing.T) {
+	simulate(t, testASalvagedGroupStaysReservedForAdmins)
+}
+
+func testASalvagedGroupStaysReservedForAdmins(t *testing.T) {
+	n := cluster(t, 1, 0)[0]
+	n.must("POST", "/v1/groups", `{"name": "open", "nodes": ["n1"]}`)
+	n.must("POST", "/v1/groups", `{"name": "labelled", "nodes": ["n1"], "labels": {"lockstep_access": "admins"}}`)
+	n.must("PUT", "/v1/groups/open/schema", `{"topics": {"jobs": {}}}`)
+	n.must("PUT", "/v1/groups/labelled/schema", `{"topics": {"jobs": {}}}`)
+	n.stop()
+	system, file := n.salvageFromFolder("system")
+	n.start()
+	n.awaitReady()
+	n.restore("/v1/groups/secrets/restore", file)
+
+	for group, want := range map[string]bool{"open": false, "labelled": true, "secrets": true} {
+		n.stop()
+		_, file := n.salvageFromFolder(group)
+		n.start()
+		n.awaitReady()
+		fork := n.restore("/v1/groups/"+group+"-lost/restore", file)
+		if got := callers.IsReserved(fork.Labels); got != want {
+			t.Errorf("the fork of %s is reserved: %v, want %v", group, got, want)
+		}
+	}
+
+	// No catalog knows the group now, as if it had been deleted.
+	n.stop()
+	if err := os.RemoveAll(filepath.Join(n.cfg.Data, datadir.GroupsDir, system.ID)); err != nil {
+		t.Fatal(err)
+	}
+	_, file = n.salvageFromFolder("secrets")
+	begin, _, err := recording.Peek(bytes.NewReader(file))
+	if err != nil || !strings.Contains(begin.Settings, "lockstep_access") {
+		t.Errorf("without a catalog, the recording of its rows has the settings %q (%v)", begin.Settings, err)
+	}
+}
