@@ -85,7 +85,7 @@ type NodeReport struct {
 	Failover    datadir.Failover `json:"failover,omitzero"`
 	Promised    uint64           `json:"promised,omitempty"`
 	Unconfirmed bool             `json:"unconfirmed,omitempty"`
-	// SetAside counts its former copies that may have more than the cluster. AsideOf names the first of
+	// SetAside counts its former copies that may have more than the cluster. AsideOf names
 	// their groups, and Revoked means that they have lost revocations, or can't be searched for them.
 	SetAside int      `json:"set_aside,omitempty"`
 	AsideOf  []string `json:"aside_of,omitempty"`

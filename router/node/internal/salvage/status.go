@@ -18,8 +18,8 @@ func (s *Salvager) AddToReport(r *monitor.NodeReport) {
 	for _, latest := range s.holds() {
 		for _, h := range latest.needed() {
 			r.SetAside++
-			// One name beyond those that are shown tells that there are more.
-			if len(r.AsideOf) <= shownNames && !slices.Contains(r.AsideOf, h.Group) {
+			// It names all groups, because this report is all that the cluster knows once the node is removed.
+			if !slices.Contains(r.AsideOf, h.Group) {
 				r.AsideOf = append(r.AsideOf, h.Group)
 			}
 			if c := h.compared.Load(); c != nil && len(c.notes) > 0 {

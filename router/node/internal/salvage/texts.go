@@ -33,7 +33,7 @@ func someNodes(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:shownNames], ", "), len(names)-shownNames)
 }
 
-// someGroups joins the first few different names. Reports are cut, so the number of the others is unknown.
+// someGroups joins the first few different names. Earlier versions cut their reports, so the number of the others is unknown.
 func someGroups(names []string) string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	if len(names) > shownNames {
