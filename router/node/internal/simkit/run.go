@@ -63,10 +63,14 @@ func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), program, "-test.v", "-test.run="+exactly(name))
 	flag.Visit(func(f *flag.Flag) {
 		isOwn := !strings.HasPrefix(f.Name, "test.")
-		if isOwn || f.Name == "test.short" || f.Name == "test.timeout" {
+		if isOwn || f.Name == "test.short" {
 			cmd.Args = append(cmd.Args, fmt.Sprintf("-%s=%s", f.Name, f.Value))
 		}
 	})
+	if deadline, limited := t.Deadline(); limited {
+		// The process must time out first. Only then does t show its stacks and remove its files.
+		cmd.Args = append(cmd.Args, fmt.Sprint("-test.timeout=", childTimeout(deadline)))
+	}
 	cmd.Args = append(cmd.Args, args...)
 	folder := scratchFolder(t)
 	cmd.Env = append(os.Environ(), testVariable+"="+name, "TMPDIR="+folder, "GOTMPDIR="+folder)
@@ -75,6 +79,12 @@ func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	// Nodes prefer idle peers for reads. They take the machine for idle if gopsutil finds no /proc.
 	cmd.Env = append(cmd.Env, "HOST_PROC="+folder)
 	return cmd
+}
+
+// childTimeout leaves the parent a twentieth of its remaining time. It is never 0, which would mean no limit.
+func childTimeout(deadline time.Time) time.Duration {
+	left := time.Until(deadline)
+	return max(left-left/20, time.Millisecond)
 }
 
 // exactly returns the pattern that matches only the test with this name.

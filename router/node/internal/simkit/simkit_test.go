@@ -118,6 +118,25 @@ func TestAKilledProcessLeavesItsPortToTheNext(t *testing.T) {
 	})
 }
 
+// A test that waits forever keeps the clock moving, so only a timeout ends it. If the parent's came first,
+// nobody would see the child's stacks, or end it, or remove its files.
+func TestAProcessTimesOutBeforeItsParent(t *testing.T) {
+	deadline, limited := t.Deadline()
+	if !limited {
+		t.Skip("this run has no timeout")
+	}
+	left := time.Until(deadline)
+	var timeout time.Duration
+	for _, arg := range Command(t, t.Name()).Args {
+		if text, found := strings.CutPrefix(arg, "-test.timeout="); found {
+			timeout, _ = time.ParseDuration(text)
+		}
+	}
+	if timeout <= 0 || timeout >= left {
+		t.Errorf("the process gets %s, and its parent has %s left", timeout, left)
+	}
+}
+
 func TestTheWatchdogShowsWhatStopsTheClock(t *testing.T) {
 	if InOwnProcess(t) {
 		lookEvery = time.Millisecond
