@@ -16,7 +16,10 @@ import (
 )
 
 func TestAGroupsBackupRestoresAfterAccidents(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAGroupsBackupRestoresAfterAccidents)
+}
+
+func testAGroupsBackupRestoresAfterAccidents(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

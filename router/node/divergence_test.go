@@ -137,7 +137,7 @@ func (m *member) scrubbed() {
 func TestSlowAlteredDataIsFoundAndRebuilt(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, scrubber, bad string }{{"subscriber", "n1", "n2"}, {"primary", "n3", "n3"}} {
-		t.Run(c.name, func(t *testing.T) {
+		simulateCase(t, c.name, func(t *testing.T) {
 			nodes := checked(t, func(name string, cfg *node.Config) {
 				if name != c.scrubber {
 					cfg.ScrubEvery = 0

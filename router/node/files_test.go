@@ -130,7 +130,10 @@ func TestSlowFiles(t *testing.T) {
 
 // Backups, forks and new copies have the files, and the uploads that can be continued.
 func TestSlowFilesAreInEveryCopy(t *testing.T) {
-	t.Parallel()
+	simulate(t, testFilesAreInEveryCopy)
+}
+
+func testFilesAreInEveryCopy(t *testing.T) {
 	nodes := cluster(t, 2, 1)
 	n1, c1, c2 := nodes[0], nodes[0].files(t), nodes[1].files(t)
 	old, content := fileContent(1, filePiece+1), fileContent(2, 2*filePiece+7)

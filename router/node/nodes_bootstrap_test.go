@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"errors"
-	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,7 +18,10 @@ import (
 // Nodes bootstrap a cluster together. A node that lost its data never starts a second cluster, even
 // if the others don't answer.
 func TestSlowNodesBeginTogether(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNodesBeginTogether)
+}
+
+func testNodesBeginTogether(t *testing.T) {
 	nodes := begin(t, "lan")
 	n1, others := nodes[0], nodes[1:]
 	for _, m := range nodes {
@@ -43,7 +45,7 @@ func TestSlowNodesBeginTogether(t *testing.T) {
 		refused <- err
 	}()
 	awaits(t, "n1 waits for the others", func() bool {
-		conn, err := net.Dial("tcp", n1.cfg.Raft)
+		conn, err := simulated.newProcess().Dial(t.Context(), n1.cfg.Raft)
 		return err == nil && conn.Close() == nil
 	})
 	for _, m := range others { // its lack of a cluster doesn't delay them
@@ -59,13 +61,19 @@ func TestSlowNodesBeginTogether(t *testing.T) {
 
 // If elections take seconds, the others belong to no cluster for that long.
 func TestNodesBeginTogetherFarApart(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNodesBeginTogetherFarApart)
+}
+
+func testNodesBeginTogetherFarApart(t *testing.T) {
 	begin(t, "wan")
 }
 
 // If all nodes only join, they wait for each other and report what is missing.
 func TestNodesThatAllJoinSayHowToBegin(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNodesThatAllJoinSayHowToBegin)
+}
+
+func testNodesThatAllJoinSayHowToBegin(t *testing.T) {
 	n1, n2 := newMember(t, "n1"), newMember(t, "n2")
 	for _, m := range []*member{n1, n2} {
 		m.cfg.Join, m.cfg.Bootstrap = []string{n1.cfg.Raft, n2.cfg.Raft}, false
@@ -134,7 +142,10 @@ func begin(t *testing.T, profile string) []*member {
 // Unreachable nodes are not lost. All nodes restart, first with swapped addresses, then with new
 // ones. Each time they find each other and keep their data.
 func TestSlowAllNodesGetOtherAddresses(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAllNodesGetOtherAddresses)
+}
+
+func testAllNodesGetOtherAddresses(t *testing.T) {
 	nodes := three(t)
 	open := func(id string) {
 		t.Helper()

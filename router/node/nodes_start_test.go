@@ -16,7 +16,7 @@ import (
 )
 
 // A cluster grows by joins, accepts transactions at any node, and survives a restart of each node.
-// This includes a node that joined without a vote and was promoted.
+// This includes a node that joined without a vote and was promoted. It runs in real time, so that restarts meet real sockets too.
 func TestClusterGrowsAndRestarts(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -120,7 +120,10 @@ func testAStopDoesNotWaitForAGroupWithoutAMajority(t *testing.T) {
 
 // A replica opened during shutdown is closed too, with its orderer.
 func TestStopWhileACopyIsOpened(t *testing.T) {
-	t.Parallel()
+	simulate(t, testStopWhileACopyIsOpened)
+}
+
+func testStopWhileACopyIsOpened(t *testing.T) {
 	n := cluster(t, 1, 0)[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	n.stop()

@@ -50,7 +50,10 @@ func TestAStreamDoesNotGoOnInANamesake(t *testing.T) {
 // Each switch replaces the replica at which the stream and the feed began. The stream keeps its caller's
 // rights, no more and no less, and sees a new schema.
 func TestSlowAStreamAndAFeedGoThroughSwitches(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAStreamAndAFeedGoThroughSwitches)
+}
+
+func testAStreamAndAFeedGoThroughSwitches(t *testing.T) {
 	east, _ := sites(t, 1)
 	n1 := east[0]
 	n1.must("PUT", "/v1/roles/clerk", `{"role": "clerk", "group": "bank", "call": ["open"]}`)
@@ -60,7 +63,7 @@ func TestSlowAStreamAndAFeedGoThroughSwitches(t *testing.T) {
 		awaits(t, path+" is done", func() bool { status, _ := n1.as(admin, method, path, body); return status/100 == 2 })
 	}
 	must("PUT", "/v1/auth", `{"enabled": true}`)
-	c, err := client.New(client.Config{Servers: []string{n1.cfg.HTTP}, Token: admin})
+	c, err := client.New(client.Config{Servers: []string{n1.cfg.HTTP}, Token: admin, Transport: clientTransport()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +72,7 @@ func TestSlowAStreamAndAFeedGoThroughSwitches(t *testing.T) {
 	send := n1.openStream(clerk)
 	expect := func(line, want string) {
 		t.Helper()
-		// A busy machine may cause an election, and clients then repeat the line.
+		// An election may interrupt a line, and clients then repeat it.
 		answer := wait.Until(t, "a final answer", func() (string, bool) {
 			answer := send(line)
 			return answer, !strings.Contains(answer, `"retryable":true`)
