@@ -14,7 +14,7 @@ export CGO_ENABLED = 0
 # Your own context must not send a test's commands to a real cluster.
 export LOCKSTEP_CONTEXT = none
 
-.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted simulate worlds accidents backup-cost batches network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted simulate simulate-check worlds accidents backup-cost batches network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 BUILD = version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/
@@ -108,7 +108,8 @@ chaos: build
 	bin/bench chaos --transfers 1000000
 
 # A short storm for .ci/run. Each version of the source has its own seed, so a failure can be repeated.
-storm-check: SEED = $$((0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-6)))
+SOURCE_SEED = $$((0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-6)))
+storm-check: SEED = $(SOURCE_SEED)
 storm-check: build
 	bin/bench storm --time 40s --longest 4s --connections 4 --least 1 --auth --tls --seed $(SEED)
 
@@ -116,11 +117,13 @@ storm-check: build
 rollout-kills:
 	go test ./bench/trial -count=1 -run TestSlowARolloutSurvivesKills -kills -v -timeout 1h
 
-# Plant a bug for each chaos check, five for the two worlds, and three for the accidents. Each must be found. Takes minutes.
+# Plant a bug for each chaos check, five for the two worlds, three for the accidents, and five for the simulation.
+# Each must be found. Takes minutes.
 planted:
 	go test ./bench -count=1 -run TestEachCheckFindsItsBug -planted -v -timeout 1h
 	go test ./router/node/internal/worlds -count=1 -run TestTheBriefRunFindsEachBug -planted -v -timeout 1h
 	go test ./router/node/internal/accidents -count=1 -run TestTheBriefRunFindsEachBug -planted -v -timeout 1h
+	go test ./router/node/internal/simulation -count=1 -run TestTenMinutesFindEachBug -planted -v -timeout 2h
 
 # Simulate lives of clusters until TIME has passed, and keep the log of a failure in bin/simulation.
 # SEED=7 begins with that seed instead of a random one, and TIME=0 runs only one life.
@@ -128,6 +131,10 @@ simulate: SEED = 0
 simulate:
 	go test ./router/node/internal/simulation -count=1 -run TestLives -v -timeout 0 \
 		-simulate.time $(TIME) -simulate.seed $(SEED) -simulate.logs '$(CURDIR)/bin/simulation'
+
+# A minute of simulation for .ci/run. Each version of the source has its own seeds.
+simulate-check:
+	$(MAKE) --no-print-directory simulate TIME=1m SEED=$(SOURCE_SEED)
 
 # Restore a cluster's backup after accidents, for 200 seeds. Takes minutes.
 accidents:

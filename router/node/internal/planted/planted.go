@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -56,22 +57,22 @@ func tempFile(t testing.TB, text string) string {
 }
 
 // Build compiles the present package's tests with an overlay, and checks that they pass without a bug.
-// The result runs them with one bug, and returns their output.
-func Build(t testing.TB, overlay string, flags ...string) func(bug string) string {
+// The result runs them with one bug and more flags, and returns their output.
+func Build(t testing.TB, overlay string, flags ...string) func(bug string, more ...string) string {
 	binary := filepath.Join(t.TempDir(), "planted.exe")
 	if out, err := exec.Command("go", "test", "-c", "-overlay", overlay, "-o", binary).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	run := func(bug string) ([]byte, error) {
-		test := exec.Command(binary, flags...)
+	run := func(bug string, more ...string) ([]byte, error) {
+		test := exec.Command(binary, slices.Concat(flags, more)...)
 		test.Env = append(os.Environ(), "PLANTED="+bug)
 		return test.CombinedOutput()
 	}
 	if out, err := run("nothing"); err != nil {
 		t.Fatalf("the test fails without a bug: %v\n%s", err, out)
 	}
-	return func(bug string) string {
-		out, _ := run(bug) // only the output says whether it has failed for the right reason
+	return func(bug string, more ...string) string {
+		out, _ := run(bug, more...) // only the output says whether it has failed for the right reason
 		return string(out)
 	}
 }
