@@ -198,7 +198,7 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 		"group delete g":          "This deletes all data of g for good.\n",
 		"partition remove g n2":   "This wipes the copy of g on n2.\nTo get it back: lockstep partition add g n2\n",
 		"partition remove g n4":   "To get it back: lockstep partition add g n4 --no-vote\n",
-		"node remove n2":          "This takes node n2 out of the cluster:\n  its copy of g\nTo get it back, start it",
+		"node remove n2":          "This takes node n2 out of the cluster:\n  its copy of g\nTo get it back, start it with an empty data folder, as a new node. Keep its old folder",
 		"policy delete near":      "This deletes the policy near.\nTo get it back: printf %s '{\"policy\":\"it'\\''s\"}' | lockstep policy apply -\n",
 		"role delete teller":      "| lockstep role apply -\n",
 		"task delete sweep":       "This deletes the task sweep.\n",

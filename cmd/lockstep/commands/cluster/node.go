@@ -177,7 +177,9 @@ func nodeLost(force *bool) cli.Preview {
 		if err != nil || !*force && n.Status != "unavailable" && len(n.Partitions) > 0 { // the server will refuse
 			return nil
 		}
-		d := &cli.Destruction{Does: "takes node " + n.Name + " out of the cluster", Name: n.Name, Back: "To get it back, start it with an empty data folder, as a new node."}
+		d := &cli.Destruction{Does: "takes node " + n.Name + " out of the cluster", Name: n.Name}
+		d.Back = "To get it back, start it with an empty data folder, as a new node. " +
+			"Keep its old folder if it has missed a recovery or failover: lockstep group salvage --data FOLDER reads what only it has."
 		for _, group := range n.Partitions {
 			d.Parts = append(d.Parts, "its copy of "+group)
 		}
