@@ -65,6 +65,8 @@ import (
 //  4. Early formats: before format 8, a primary's silence counts as agreement, because an earlier release never answers.
 //  5. Bare logs: a log whose state is gone is deleted unread, unless it is that of a listed copy.
 //  6. Later losses: a group's word holds when it is given. If the group loses entries later, the copy may be gone.
+//  7. Halted states: an outvoted copy's log goes although this program couldn't execute all of it. The rest can have been
+//     acknowledged only by another build, or after an operator's skip.
 
 // Rule is a reason to delete something. Every step that removes data names one.
 type Rule string
