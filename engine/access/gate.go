@@ -128,7 +128,7 @@ func (g *guarded) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 	may := g.pass.gates[t.Name]
 	byKey := g.pass.ofUser && may != nil && may.keyed // so no user learns which keys another tenant has
 	if byKey && g.pass.judgesKeyFirst && may.hides() {
-		if err := g.checkSees(t, key, rowWithKey(t, asStored(t, key))); err != nil {
+		if err := g.checkSees(t, key, rowWith(t, t.Key, key)); err != nil {
 			return value.Value{}, err
 		}
 		return g.State.Get(t, key)
@@ -153,15 +153,6 @@ func (g *guarded) checkSees(t *schema.Table, key []value.Value, row value.Value)
 		return err
 	}
 	return outOfReach("see", t, key)
-}
-
-// asStored returns a key as its row has it. A caller may give a decimal another scale.
-func asStored(t *schema.Table, key []value.Value) []value.Value {
-	stored := make([]value.Value, len(key))
-	for i, column := range t.Key {
-		stored[i] = t.Columns[column].FromKey(key[i])
-	}
-	return stored
 }
 
 // rowWithKey returns a row whose other columns are null.
@@ -206,6 +197,13 @@ func (g *guarded) Scan(t *schema.Table, span *program.Span, visit func(value.Val
 }
 
 func (g *guarded) scanWithinBudget(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
+	if g.pass.ofUser && g.pass.judgesKeyFirst && g.pass.gates[t.Name].hides() {
+		blurred, err := g.blur(t, span)
+		if blurred == nil {
+			return err
+		}
+		span = blurred
+	}
 	var failed error
 	err := g.State.Scan(t, span, func(row value.Value) bool {
 		ok, err := g.sees(t, row)

@@ -133,6 +133,7 @@ type Pass struct {
 	unsure  bool // a condition needed a row, and there were none
 	ofUser  bool
 	// judgesKeyFirst refuses a hidden key without reading it. A read would wait if another tenant holds that key, and so reveal it.
+	// It also makes a scan judge the ends of its span first: see blur.
 	judgesKeyFirst bool
 }
 
