@@ -21,6 +21,7 @@ type DraftOptions struct {
 	Seed       [16]byte
 	Access     uint64 // the print of the access table by which the node hides rows
 	Caller     access.Who
+	Restricted bool // the caller has fewer rights than a writer
 }
 
 // Draft is a SQL transaction while a node evaluates it on a snapshot. It records what its View reads, and

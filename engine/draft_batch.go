@@ -128,9 +128,11 @@ func (d *Draft) FormerSelf(b *program.Batch) (former *UnfinishedStatement, err e
 
 // AbandonRun makes the transaction end the run with an UnfinishedStatement.ID. It needs no statement, because that may
 // no longer fit the schema. It returns the run's table, or nil if there is no such run.
+// A restricted user finds only its own, because an id is easy to guess.
 func (d *Draft) AbandonRun(id string) (t *schema.Table, err error) {
 	err = d.base.eachSQLRun(func(r *sqlRun, s UnfinishedStatement) {
-		if s.ID != id {
+		hidden := d.Restricted && !d.mayFind(r)
+		if s.ID != id || hidden {
 			return
 		}
 		t = d.base.compiled.TableByID(r.table)

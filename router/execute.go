@@ -150,6 +150,8 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 	}
 	now := x.srv.cfg.Now()
 	o := engine.DraftOptions{ID: id, TimeMillis: now.UnixMilli(), Caller: x.rq.Caller.Who()}
+	caller := x.rq.viewer()
+	o.Restricted = caller.restricted() && !caller.writes(f.name)
 	_, _ = rand.Read(o.Seed[:]) // it never fails
 	d, err = st.draft(o)
 	if err != nil {

@@ -40,3 +40,45 @@ func TestWhatTenantsShare(t *testing.T) {
 // routine matches the members that vary, or that only repeat the request or the code.
 var routine = regexp.MustCompile(`"(type|title|status|group|_?revision|time|modified|expires|deadline|sha256|retry_after_ms)":("[^"]*"|\d+),?` +
 	`|"id":"(ls|[0-9a-f]{12})-[^"]*",|,"source":\[.*?\}\]| --abandon \w+`)
+
+// The id of a run is the time of its start, so a user can guess it.
+func TestAUserFindsNoOtherRunByItsID(t *testing.T) {
+	t.Parallel()
+	const own = "row.tenant == caller.claims.tenant"
+	w := startWorld(t)
+	w.begin(t, "ids", schemaVariant{}, roleVariant{Group: "ids", Orders: own, Lines: own})
+	w.must("POST", "transactions", `{"body": "each n in [1, 2, 3]:\n  insert offers {tenant: 'acme', n: n}"}`)
+	starter, stranger := acme.users()[0], bolt.users()[0]
+	execute := func(by user, body string) answer {
+		return w.send(request{by: by, verb: "POST", path: "execute", body: body})
+	}
+	begin := func(price int) (id string) {
+		const batch = `{"statements": [{"sql": "update offers set price = %d where tenant = 'acme'"}], "batches": {"run": 1, "rows": 1}}`
+		if got := execute(starter, fmt.Sprintf(batch, price)); !got.succeeded() {
+			t.Fatalf("the first batch: %s", got)
+		}
+		schema := w.send(asAdmin("GET", "schema", ""))
+		_, listed, found := strings.Cut(schema.body, `"unfinished_statements"`)
+		if !found {
+			t.Fatalf("the schema lists no run: %s", schema)
+		}
+		return answer{body: listed}.field("id")
+	}
+	abandon := func(by user, id string) answer {
+		return execute(by, fmt.Sprintf(`{"statements": [], "batches": {"abandon": %q}}`, id))
+	}
+
+	id := begin(2)
+	if got := w.send(request{by: stranger, verb: "GET", path: "schema"}); strings.Contains(got.body, id) {
+		t.Errorf("another tenant's schema lists the run: %s", got)
+	}
+	if got := abandon(stranger, id); !strings.Contains(got.body, "no run has the id") {
+		t.Errorf("another tenant has found the run: %s", got)
+	}
+	if got := abandon(starter, id); !got.succeeded() {
+		t.Errorf("the user can't abandon its own run: %s", got)
+	}
+	if got := abandon(user{}, begin(3)); !got.succeeded() {
+		t.Errorf("an admin can't abandon the user's run: %s", got)
+	}
+}
