@@ -76,6 +76,8 @@ func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	cmd.Env = append(os.Environ(), testVariable+"="+name, "TMPDIR="+folder, "GOTMPDIR="+folder)
 	// The goroutines of a bubble mostly take turns, which is cheapest on one thread.
 	cmd.Env = append(cmd.Env, "GOMAXPROCS="+cmp.Or(os.Getenv("GOMAXPROCS"), "1"))
+	// Their heaps are small, so the collector would run all the time.
+	cmd.Env = append(cmd.Env, "GOGC="+cmp.Or(os.Getenv("GOGC"), "400"))
 	// Nodes prefer idle peers for reads. They take the machine for idle if gopsutil finds no /proc.
 	cmd.Env = append(cmd.Env, "HOST_PROC="+folder)
 	return cmd
