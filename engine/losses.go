@@ -2,12 +2,14 @@ package engine
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -36,28 +38,51 @@ func (e *executor) runLoss(name string) error {
 	var repair participant.Repair
 	switch params := e.frame.Slots[0]; {
 	case name == participant.OpReport && participant.DecodeRequest(params, &report) == nil:
-		return listLosses(overlayRecords{e}, report)
+		return listLosses(overlayRecords{e}, report, e.machine.format)
 	case name == participant.OpRepair && participant.DecodeRequest(params, &repair) == nil:
 		return e.repairLoss(repair)
 	}
 	return partAbort(program.CodeInvalid, "the request is damaged")
 }
 
-func listLosses(records overlayRecords, r participant.Report) error {
+func listLosses(records overlayRecords, r participant.Report, format uint32) error {
 	for _, l := range r.Losses {
-		reported, err := records.Get(reportedKey(l.Revision))
-		if err != nil {
+		if err := listLoss(records, l, lossMark(l, format)); err != nil {
 			return err
-		}
-		if reported == nil {
-			records.Set(reportedKey(l.Revision), []byte{1})
-			records.Set(lossKey(l.Revision), participant.Encode(&l))
 		}
 	}
 	if r.Searched != 0 {
 		records.Set(searchedKey(), binary.AppendUvarint(nil, r.Searched))
 	}
 	return nil
+}
+
+// anyLoss is the mark of older formats. It stands for every loss with its revision.
+const anyLoss = "\x01"
+
+// lossMark tells a loss from others with the same revision. An outvoted copy's group has used such revisions twice.
+func lossMark(l participant.Loss, format uint32) string {
+	if format < FormatTenants {
+		return anyLoss
+	}
+	sum := sha256.Sum256(record.AppendTexts(nil, l.Coordinator, l.ID.Key, l.ID.Caller))
+	return string(sum[:16])
+}
+
+// listLoss lists a loss unless it was reported before. If another loss has its revision, it takes the next free one.
+func listLoss(records overlayRecords, l participant.Loss, mark string) error {
+	for own := l.Revision; ; l.Revision++ {
+		reported, err := records.Get(reportedKey(l.Revision))
+		isRepeat := string(reported) == mark || string(reported) == anyLoss && l.Revision == own
+		if err != nil || isRepeat {
+			return err
+		}
+		if reported == nil {
+			records.Set(reportedKey(l.Revision), []byte(mark))
+			records.Set(lossKey(l.Revision), participant.Encode(&l))
+			return nil
+		}
+	}
 }
 
 func (e *executor) repairLoss(r participant.Repair) error {
@@ -79,9 +104,9 @@ func (e *executor) repairLoss(r participant.Repair) error {
 
 // Losses visits the losses that await repair in their original order, until visit returns false.
 func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
-	scanErr := v.Records().Scan(lossesPrefix(), lossesPrefix(), func(_, record []byte) bool {
+	scanErr := v.Records().Scan(lossesPrefix(), lossesPrefix(), func(_, stored []byte) bool {
 		var l participant.Loss
-		err = participant.Decode(bytes.Clone(record), &l)
+		err = participant.Decode(bytes.Clone(stored), &l)
 		return err == nil && visit(l)
 	})
 	return errors.Join(err, scanErr)

@@ -142,13 +142,13 @@ func (n *Node) wire() (err error) {
 	if err != nil {
 		return err
 	}
-	n.salvager = &salvage.Salvager{
-		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups,
-		Reconciler: n.reconciler, Guard: n.guard,
-	}
-	n.guard.Replicas, n.guard.Monitor, n.guard.Remote, n.guard.Reconciler = n.replicas, n.monitor, n.remote, n.reconciler
 	n.repairer = &repair.Repairer{
 		Driver: n.across.Driver, Groups: n.across.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	}
+	n.salvager = &salvage.Salvager{
+		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups,
+		Reconciler: n.reconciler, Guard: n.guard, Repairer: n.repairer,
+	}
+	n.guard.Replicas, n.guard.Monitor, n.guard.Remote, n.guard.Reconciler = n.replicas, n.monitor, n.remote, n.reconciler
 	return nil
 }

@@ -88,7 +88,11 @@ func (n *Node) siteSubject() subject.Subject {
 func (n *Node) acrossSubject() subject.Subject {
 	return subject.Subject{
 		Name: "transactions across groups", Since: engine.FormatServices,
-		Questions:    subject.Questions{repair.OpManifests: n.repairer.Answer, repair.OpUnfinished: n.repairer.Answer},
+		Questions: subject.Questions{
+			repair.OpManifests:  n.repairer.Answer,
+			repair.OpUnfinished: n.repairer.Answer,
+			repair.OpOutvoted:   n.repairer.Answer,
+		},
 		Run:          n.across.Maintain,
 		OnReplica:    n.repairer.Watch,
 		DespitePause: "It finishes what clients have begun. Their rows would stay locked otherwise.",

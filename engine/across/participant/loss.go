@@ -23,7 +23,7 @@ const CodeRepaired = "already_repaired"
 // Loss has the parts of a committed transaction that the group has lost in a recovery. It never
 // expires.
 type Loss struct {
-	// Revision is that of the first lost prepare. It identifies the loss, since none is used twice.
+	// Revision is that of the first lost prepare, or the next one that no other loss has. It identifies the loss.
 	Revision    uint64
 	ID          entry.ID
 	Coordinator string

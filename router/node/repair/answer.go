@@ -25,12 +25,16 @@ const (
 const (
 	OpManifests  = "manifests"
 	OpUnfinished = "unfinished"
+	OpOutvoted   = "outvoted parts"
 )
 
 // Answer answers another node's question.
 func (rp *Repairer) Answer(ctx context.Context, q remote.Question) (any, error) {
 	if q.Op == OpUnfinished {
 		return rp.unfinished(ctx, q.Group)
+	}
+	if q.Op == OpOutvoted {
+		return nil, rp.answerOutvoted(ctx, q)
 	}
 	var in inquiry
 	if err := json.Unmarshal([]byte(q.Document), &in); err != nil {
@@ -49,6 +53,10 @@ type inquiry struct {
 	Until map[uint64]uint64 `json:"until,omitempty"`
 	// After is the Next of the previous page.
 	After string `json:"after,omitempty"`
+	// Outvoted means that the group has lost the revisions without a recovery, and has used them again.
+	Outvoted bool `json:"outvoted,omitempty"`
+	// attempts has the lost ones if Outvoted is set, because revisions can't tell them. Only the asking node needs them.
+	attempts map[string]bool
 }
 
 // page is a part of the answer to an inquiry.
@@ -68,7 +76,17 @@ func (in *inquiry) mayLackPart(p coordinator.Part) bool {
 }
 
 func (in *inquiry) mayLackRecord(r *coordinator.Record) bool {
-	return r.Coordinator == in.Group && r.Incarnation < in.Incarnation && slices.ContainsFunc(in.Kept, func(kept uint64) bool { return kept < r.Revision+driverLag })
+	isBeforeTheLoss := r.Incarnation < in.Incarnation || in.Outvoted
+	endedLate := slices.ContainsFunc(in.Kept, func(kept uint64) bool { return kept < r.Revision+driverLag })
+	return r.Coordinator == in.Group && isBeforeTheLoss && endedLate
+}
+
+// mayLackParts reports whether the asking group must look for its parts of a commit.
+func (in *inquiry) mayLackParts(r *coordinator.Record) bool {
+	if in.Outvoted && !in.attempts[r.Attempt] {
+		return false
+	}
+	return slices.ContainsFunc(r.Parts, in.mayLackPart)
 }
 
 func (in *inquiry) concerns(r *coordinator.Record) bool {

@@ -21,8 +21,12 @@ import (
 	"lockstep/router/node/replica"
 )
 
-// maxReported limits the missing parts in a heartbeat.
-const maxReported = 10
+const (
+	// maxReported limits the missing parts in a heartbeat.
+	maxReported = 10
+	// idlePause is the time between two looks at a group that lacks nothing. An outvoted copy may still add parts.
+	idlePause = 3 * time.Second
+)
 
 // Missing lists the oldest missing parts of a local group.
 func (rp *Repairer) Missing(ctx context.Context, group string) (list api.MissingParts, err error) {
@@ -61,10 +65,9 @@ func readMissing(c *replica.Replica) (api.MissingParts, error) {
 	return list, err
 }
 
-// watchMissing keeps the missing parts ready for heartbeats, which must not wait for the disk. It
-// ends when the search is over and all are repaired.
+// watchMissing keeps the missing parts ready for heartbeats, which must not wait for the disk.
 func (rp *Repairer) watchMissing(c *replica.Replica) {
-	for ; rp.isOpen(c); process.Sleep(rp.Self.Ctx, watchPause) {
+	for pause := watchPause; rp.isOpen(c); process.Sleep(rp.Self.Ctx, pause) {
 		in, unknown := rp.pending(c)
 		list, err := readMissing(c)
 		if err != nil {
@@ -79,8 +82,9 @@ func (rp *Repairer) watchMissing(c *replica.Replica) {
 			})
 		}
 		replica.Local[progress](c).missing.Store(&d)
+		pause = watchPause
 		if in == nil && unknown == nil && len(shown) == 0 {
-			return
+			pause = idlePause
 		}
 	}
 }

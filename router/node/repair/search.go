@@ -45,10 +45,13 @@ type progress struct {
 // Watch searches whenever this node is the primary of a recovered group, until all groups have
 // answered. Other replicas search only for the sake of a request (Run).
 func (rp *Repairer) Watch(c *replica.Replica) {
-	if g, ok := rp.Catalog.Current().Group(c.Group); c.Group == catalog.SystemGroup || ok && g.Origin == nil {
+	if c.Group == catalog.SystemGroup {
 		return
 	}
 	rp.Self.GoUnlessStopping(func() { rp.watchMissing(c) })
+	if g, ok := rp.Catalog.Current().Group(c.Group); ok && g.Origin == nil {
+		return
+	}
 	state := replica.Local[progress](c)
 	for pause := watchPause; rp.isOpen(c) && !state.done.Load(); process.Sleep(rp.Self.Ctx, pause) {
 		if !c.Log.IsLeader() {
@@ -95,11 +98,8 @@ func (rp *Repairer) pending(c *replica.Replica) (*inquiry, error) {
 		return nil, nil
 	}
 	cat, at := rp.Catalog.Current(), c.State.Position()
-	g, ok := cat.Group(c.Group)
-	if !ok || g.Shard != c.Shard || g.Origin != nil && at.Incarnation < g.Incarnation {
-		return nil, errors.New("it is still being rebuilt")
-	}
-	if err := cat.Restore.Incomplete(); err != nil { // the groups that know its commits may be missing
+	g, err := readyGroup(cat, c)
+	if err != nil {
 		return nil, err
 	}
 	v, err := c.State.View()
@@ -119,26 +119,42 @@ func (rp *Repairer) pending(c *replica.Replica) (*inquiry, error) {
 	return in, nil
 }
 
-// searchAll asks every group, including the recovered one, which may have got a decide since.
+// readyGroup returns a replica's group, or why it can't search yet.
+func readyGroup(cat *catalog.Catalog, c *replica.Replica) (catalog.Group, error) {
+	g, ok := cat.Group(c.Group)
+	isRebuilding := g.Origin != nil && c.State.Position().Incarnation < g.Incarnation
+	if !ok || g.Shard != c.Shard || isRebuilding {
+		return g, errors.New("it is still being rebuilt")
+	}
+	return g, cat.Restore.Incomplete() // the groups that know its commits may be missing
+}
+
+// searchAll searches for what the group's recoveries have lost, and records that it has.
 func (rp *Repairer) searchAll(c *replica.Replica) error {
 	in, err := rp.pending(c)
 	if in == nil {
 		return err
 	}
-	for _, g := range rp.Catalog.Current().Groups {
-		if g.Name != c.Group {
-			err = errors.Join(err, rp.searchDecided(c, g.Name, *in))
-		}
+	if err := rp.searchEveryGroup(rp.Self.Ctx, c, *in); err != nil {
+		return err
 	}
-	if err = errors.Join(err, rp.searchDecided(c, c.Group, *in)); err == nil {
-		_, err = c.Operate(rp.Self.Ctx, participant.Report{Searched: in.Incarnation}.Operation())
-	}
+	_, err = c.Operate(rp.Self.Ctx, participant.Report{Searched: in.Incarnation}.Operation())
 	return err
 }
 
+// searchEveryGroup asks the replica's own group too, which may have got a decide since its loss.
+func (rp *Repairer) searchEveryGroup(ctx context.Context, c *replica.Replica, in inquiry) (err error) {
+	for _, g := range rp.Catalog.Current().Groups {
+		if g.Name != c.Group {
+			err = errors.Join(err, rp.searchDecided(ctx, c, g.Name, in))
+		}
+	}
+	return errors.Join(err, rp.searchDecided(ctx, c, c.Group, in))
+}
+
 // searchDecided searches a group until the attempts that were undecided at first have ended.
-func (rp *Repairer) searchDecided(c *replica.Replica, group string, in inquiry) error {
-	ctx, cancel := context.WithTimeout(rp.Self.Ctx, searchWait)
+func (rp *Repairer) searchDecided(ctx context.Context, c *replica.Replica, group string, in inquiry) error {
+	ctx, cancel := context.WithTimeout(ctx, searchWait)
 	defer cancel()
 	waiting, err := rp.search(ctx, c, group, in)
 	for err == nil && len(waiting) > 0 {
@@ -168,11 +184,15 @@ func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string
 				return nil, err
 			}
 		}
-		if in.After = p.Next; p.Next == "" {
-			replica.Local[progress](c).heard.Store(group, true)
-			return undecided, unfenced
+		if p.Next == "" {
+			break
 		}
+		in.After = p.Next
 	}
+	if !in.Outvoted { // that search leaves out what a recovery has lost
+		replica.Local[progress](c).heard.Store(group, true)
+	}
+	return undecided, unfenced
 }
 
 func (rp *Repairer) takeAll(ctx context.Context, c *replica.Replica, in *inquiry, manifests [][]byte) error {
@@ -204,7 +224,7 @@ func (in *inquiry) read(v *partition.View, manifest []byte) (r *coordinator.Reco
 
 // take restores what it can of a commit, and lists the rest as missing.
 func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r *coordinator.Record, forgotten bool) error {
-	if slices.ContainsFunc(r.Parts, in.mayLackPart) {
+	if in.mayLackParts(r) {
 		if err := reportLoss(ctx, c, in, r); err != nil {
 			return err
 		}

@@ -111,6 +111,9 @@ func (s *Salvager) discardHere(ctx context.Context, q question) error {
 	if slices.ContainsFunc(h.all, (*heldCopy).awaitsComparison) {
 		return s.stillComparing()
 	}
+	if err := s.checkSearched(h); err != nil {
+		return err
+	}
 	return s.drop(ctx, h, q.Through)
 }
 

@@ -18,6 +18,8 @@
 // A removed node can't answer. The catalog remembers what it had set aside (removed.go), and a Folder reads its
 // data without a cluster (folder.go, scratch.go).
 //
+// An outvoted copy may have parts that other groups have committed. Package repair then lists them as missing (parts.go).
+//
 // A fork of a group that is reserved for admins stays reserved (reserved.go).
 //
 // # What it never does

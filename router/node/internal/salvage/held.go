@@ -43,6 +43,8 @@ type heldCopy struct {
 	parted atomic.Pointer[uint64]
 	// compared is nil unless it is a former catalog that was searched for lost revocations.
 	compared atomic.Pointer[comparison]
+	// search is about its parts of transactions across groups.
+	search partSearch
 
 	// A copy with a fault is inspected again when pause has passed since tried.
 	pause time.Duration
@@ -54,6 +56,7 @@ type condition struct {
 	last       uint64 // the state's revision
 	broken     string // why the state can't be read
 	incomplete string // why the rest of the log is not applied
+	hasParts   bool   // it knows of a transaction across groups
 }
 
 func (c *condition) isWhole() bool {
@@ -99,6 +102,7 @@ func (s *Salvager) inspect(h *heldCopy) {
 	}
 	err := s.open(s.Self.Ctx, h, func(part *partition.Partition) error {
 		found.last = part.Position().Revision
+		found.hasParts = hasParts(part)
 		h.timeline.Store(new(outvote.TimelineOf(part)))
 		return nil
 	})

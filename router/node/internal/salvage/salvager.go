@@ -14,6 +14,7 @@ import (
 	"lockstep/router/node/process"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
 )
@@ -28,6 +29,7 @@ type Salvager struct {
 	Backup     Backup
 	Reconciler Reconciler
 	Guard      Guard
+	Repairer   Repairer // nil in the deprecated site.Salvager
 
 	mu sync.Mutex
 	// held has the latest copy of each id. Only Run adds to it, and only drop takes from it.
@@ -83,6 +85,11 @@ type Reconciler interface {
 // Guard is implemented by outvote.Guard.
 type Guard interface {
 	TimelineOfPrimary(ctx context.Context, cat *catalog.Catalog, group string, shard uint64) outvote.Timeline
+}
+
+// Repairer is implemented by repair.Repairer.
+type Repairer interface {
+	SearchOutvoted(ctx context.Context, group string, lost repair.Outvoted) error
 }
 
 // isReachable reports whether a node is this one, or was heard recently.

@@ -22,6 +22,9 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*h
 		if result == undecided {
 			complete = false
 		}
+		if result != deleted && !s.searchParts(cat, latest) {
+			complete = false
+		}
 		// Fresh data is held only now, so that the status never shows what is deleted at once.
 		if result != deleted && slices.Contains(fresh, latest) {
 			staying = append(staying, latest)

@@ -130,8 +130,13 @@ func (l *life) newClient(servers []*machine) *client.Client {
 func (l *life) send(c *client.Client, w *write) error {
 	var revisions map[string]uint64
 	var err error
+	isRepeat := w.isOpen || len(w.receipts) > 0
+	beganBefore := !l.history.hadOldMajority
 	w.isOpen = true
 	l.await(func() { revisions, err = w.kind.send(context.Background(), c, w) })
+	if l.history.hadOldMajority && len(w.groups) > 1 && (isRepeat || beganBefore) {
+		w.mayRepeat = true
+	}
 	fmt.Println(time.Now().Format(timeLayout), "write", w.id, w.groups, revisions, err)
 
 	problem, isProblem := errors.AsType[*client.Problem](err)

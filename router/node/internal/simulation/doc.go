@@ -6,7 +6,7 @@
 //
 // After each episode, four promises must hold (history_test.go):
 //
-//  1. Every id has happened at most once, and in all of its groups or in none.
+//  1. Every id has happened at most once, and in all of its groups or in none. See write.mayRepeat for the exception.
 //  2. Nothing acknowledged is lost, unless a command or the status has announced it.
 //  3. What was lost can be salvaged, unless a disk was lost too.
 //  4. The cluster is healthy again. Every life ends with a restore of its backup.

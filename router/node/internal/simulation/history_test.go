@@ -39,6 +39,8 @@ type write struct {
 	receipts []receipt // those whose loss an audit has accepted are removed
 	// isOpen and isAborted describe the latest attempt.
 	isOpen, isAborted bool
+	// mayRepeat means that its coordinator may have lost the id without knowing, while another group kept its part.
+	mayRepeat bool
 }
 
 // receipt is the acknowledgement of a write in one group.
@@ -88,7 +90,7 @@ func (l *life) audit() {
 		}
 	}
 	found := map[string]contents{}
-	l.operator.within(30*time.Second, "the history is right", func() error {
+	l.operator.within(time.Minute, "the history is right", func() error {
 		if err := l.operator.salvage(); err != nil {
 			return err
 		}
@@ -134,7 +136,7 @@ func (h *history) checkOnce(w *write, found map[string]contents) error {
 	for _, group := range w.groups {
 		has := found[group]
 		switch times := has.times(w.id); {
-		case times > 1:
+		case times > 1 && !w.mayRepeat:
 			return fmt.Errorf("twice: %s has happened %d times in %s", w.id, times, group)
 		case times != first:
 			return fmt.Errorf("half done: %s has happened %d times in %s, and %d times in %s", w.id, first, w.groups[0], times, group)

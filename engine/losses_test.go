@@ -1,0 +1,59 @@
+package engine_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
+)
+
+func (l *lab) reportLoss(id string, revision uint64) {
+	loss := participant.Loss{Revision: revision, ID: entry.ID{Key: id}, Coordinator: "other"}
+	l.must(l.run("", participant.Report{Losses: []participant.Loss{loss}}.Operation()))
+}
+
+func (l *lab) wantLosses(want ...string) {
+	l.t.Helper()
+	var got []string
+	err := l.view().Losses(func(loss participant.Loss) bool {
+		got = append(got, fmt.Sprint(loss.ID.Key, "@", loss.Revision))
+		return true
+	})
+	if err != nil || !slices.Equal(got, want) {
+		l.t.Errorf("the losses are %v, want %v (%v)", got, want, err)
+	}
+}
+
+// A group that has outvoted a copy uses that copy's revisions again, and can lose both.
+func TestTwoLossesWithOneRevisionAreEachListedOnce(t *testing.T) {
+	l := newLab(t, engine.FormatTenants, fenceSchema)
+	reportAll := func() {
+		l.reportLoss("first", 7)
+		l.reportLoss("second", 7)
+		l.reportLoss("third", 8)
+	}
+	reportAll()
+	reportAll()
+	l.wantLosses("first@7", "second@8", "third@9")
+
+	l.must(l.run("", participant.Repair{Revision: 7}.Operation()))
+	l.must(l.run("", participant.Repair{Revision: 8}.Operation()))
+	reportAll()
+	l.wantLosses("third@9")
+}
+
+func TestALossOfAnOlderFormatStandsForItsRevision(t *testing.T) {
+	l := newLab(t, engine.FormatUpkeep, fenceSchema)
+	l.reportLoss("first", 7)
+	l.reportLoss("second", 7)
+	l.wantLosses("first@7")
+
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatTenants}))
+	l.reportLoss("first", 7)
+	l.reportLoss("third", 6)
+	l.reportLoss("fourth", 6)
+	l.wantLosses("third@6", "first@7", "fourth@8")
+}

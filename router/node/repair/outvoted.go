@@ -1,0 +1,122 @@
+package repair
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
+	"lockstep/engine/partition"
+	"lockstep/router/node/across"
+	"lockstep/router/node/remote"
+)
+
+// A group that outvotes a copy loses entries without a recovery. Its revisions don't jump, so they can't tell which
+// parts are lost. The outvoted copy can, because it has their attempts.
+
+// maxAttempts limits the attempts of one search, so that they fit into a question.
+const maxAttempts = 50_000
+
+// Outvoted describes the transactions across groups that only an outvoted copy has.
+type Outvoted struct {
+	// The lost parts were prepared after the revision After, and not after Last.
+	After    uint64   `json:"after"`
+	Last     uint64   `json:"last"`
+	Attempts []string `json:"attempts"`
+}
+
+// ReadOutvoted reads a copy whose group has its history only up to the revision shared.
+func ReadOutvoted(v *partition.View, group string, shared uint64) (Outvoted, error) {
+	lost := Outvoted{After: shared, Last: v.Position().Revision}
+	prepared, err := v.Prepared()
+	if err != nil {
+		return lost, err
+	}
+	for _, p := range prepared {
+		if p.Revision > shared {
+			lost.Attempts = append(lost.Attempts, p.Attempt)
+		}
+	}
+	var damaged error
+	err = v.Receipts(func(receipt participant.Receipt) bool {
+		isLostCommit := receipt.Revision > shared && len(receipt.Manifest) > 0
+		if isLostCommit {
+			damaged = lost.addCommit(group, receipt.Manifest)
+		}
+		return damaged == nil
+	})
+	return lost, errors.Join(err, damaged)
+}
+
+// addCommit adds an attempt whose decide is lost. The group may still have its prepare, and may have aborted that since.
+func (lost *Outvoted) addCommit(group string, manifest []byte) error {
+	r, err := coordinator.Decode(manifest)
+	if err != nil {
+		return err
+	}
+	lost.Attempts = append(lost.Attempts, r.Attempt)
+	for _, p := range r.Parts {
+		if p.Group.Name == group && p.PreparedAt > 0 {
+			lost.After = min(lost.After, p.PreparedAt-1)
+		}
+	}
+	return nil
+}
+
+// SearchOutvoted lists the lost parts that other groups have committed as missing. It also gives the group back the ids
+// that it has coordinated. It may be repeated.
+func (rp *Repairer) SearchOutvoted(ctx context.Context, group string, lost Outvoted) error {
+	for rest := lost.Attempts; ; {
+		some := min(len(rest), maxAttempts)
+		lost.Attempts, rest = rest[:some], rest[some:]
+		err := rp.askToSearch(ctx, group, lost)
+		if err != nil || len(rest) == 0 {
+			return err
+		}
+	}
+}
+
+func (rp *Repairer) askToSearch(ctx context.Context, group string, lost Outvoted) error {
+	if rp.Replicas.Serving(group) != nil {
+		return rp.searchOutvoted(ctx, group, lost)
+	}
+	doc, err := json.Marshal(lost)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, searchWait)
+	defer cancel()
+	return rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpOutvoted, Group: group, Document: string(doc)}, &struct{}{})
+}
+
+func (rp *Repairer) answerOutvoted(ctx context.Context, q remote.Question) error {
+	var lost Outvoted
+	if err := json.Unmarshal([]byte(q.Document), &lost); err != nil {
+		return err
+	}
+	return rp.searchOutvoted(ctx, q.Group, lost)
+}
+
+func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvoted) error {
+	c, err := rp.local(group)
+	if err != nil {
+		return err
+	}
+	g, err := readyGroup(rp.Catalog.Current(), c)
+	if err != nil {
+		return err
+	}
+	in := inquiry{
+		Group:       across.Identity(g),
+		Incarnation: g.Incarnation,
+		Kept:        []uint64{lost.After},
+		Until:       map[uint64]uint64{lost.After: lost.Last},
+		Outvoted:    true,
+		attempts:    map[string]bool{},
+	}
+	for _, attempt := range lost.Attempts {
+		in.attempts[attempt] = true
+	}
+	return rp.searchEveryGroup(ctx, c, in)
+}
