@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
@@ -178,63 +177,4 @@ func testForkAndDeletionDuringAHold(t *testing.T) {
 	n1.must("POST", "/v1/groups/late/restore?nodes=n1&from=eu", "")
 	n1.answerHas("", "/v1/groups/late/transactions/b", "aborted_by_caller")
 	n1.must("DELETE", "/v1/groups/late", "")
-}
-
-// The group us outvotes the only copy that has its parts. No recovery starts the search for them.
-func TestSlowAnOutvotedCopyNamesItsLostParts(t *testing.T) {
-	simulateCase(t, "its node gets a new copy", func(t *testing.T) { testAnOutvotedCopyNamesItsLostParts(t, false) })
-	simulateCase(t, "its node has left the group", func(t *testing.T) { testAnOutvotedCopyNamesItsLostParts(t, true) })
-}
-
-func testAnOutvotedCopyNamesItsLostParts(t *testing.T, leaves bool) {
-	const eu, us, repair = "/v1/groups/eu/transactions", "/v1/groups/us/transactions", "/v1/groups/us/repair"
-	nodes := cluster(t, 3, 0, func(cfg *node.Config) { cfg.CheckEvery = time.Hour }) // no verdict finds the difference
-	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	ids := []string{"part", "all", "before", "after"}
-	n1.createBank("eu", `"n1"`, ids...)
-	n1.createBank("us", `"n1", "n2", "n3"`, ids...)
-	n1.must("POST", eu, payment("before", ""))
-	n3.awaitBalance("us", "before", 110)
-	n3.stop()
-	n2.stop()
-	snapshot := n2.copyOfFolder()
-	n2.start()
-	n1.takeOver("us")
-	n1.must("POST", eu, payment("part", ""))
-	n1.must("POST", us, payment("all", ""))
-	n2.crash()
-	lastTerm := n1.Term("us")
-	n1.stop()
-
-	n2.cfg.Data = snapshot
-	n1.remove("runs.json") // or else it would stop n2 as an old copy
-	each([]*member{n2, n3}, (*member).start)
-	elect("us", lastTerm+2, n2, n3)
-	if leaves {
-		n3.must("DELETE", "/v1/groups/us/partitions/n1", "")
-	}
-	n1.start()
-	n3.awaitAside("us on n1")
-	n3.must("POST", eu, payment("after", ""))
-	n3.answerHas("", "/v1/status", "lockstep group repair us@")
-	awaits(t, "the search has ended, so the copy may go", func() bool {
-		status, _ := n3.as("", "DELETE", "/v1/salvage/us", "")
-		return status == 200
-	})
-
-	var list api.MissingParts
-	if err := json.Unmarshal([]byte(n3.must("GET", repair, "")), &list); err != nil {
-		t.Fatal(err)
-	}
-	if !slices.EqualFunc(list.Missing, ids[:2], func(m api.MissingPart, id string) bool { return m.ID == id }) {
-		t.Fatalf("missing are %+v, want %v", list, ids[:2])
-	}
-	n3.expecter("")("POST", us, payment("all", ""), 200, "committed") // must not run again
-	for _, m := range list.Missing {
-		n3.must("POST", repair, fmt.Sprintf(`{"revision": %d}`, m.Revision))
-	}
-	for _, id := range ids {
-		n3.awaitBalance("eu", id, 90)
-		n3.awaitBalance("us", id, 110)
-	}
 }

@@ -55,7 +55,8 @@ type inquiry struct {
 	After string `json:"after,omitempty"`
 	// Outvoted means that the group has lost the revisions without a recovery, and has used them again.
 	Outvoted bool `json:"outvoted,omitempty"`
-	// attempts has the lost ones if Outvoted is set, because revisions can't tell them. Only the asking node needs them.
+	// These are as in the type Outvoted. Only the asking node needs them.
+	shared   uint64
 	attempts map[string]bool
 }
 
@@ -109,7 +110,9 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 	if err != nil {
 		return p, err
 	}
-	if in.After == "" && group != in.Group.Name { // its new incarnation stops the recovered group's own attempts
+	// A new incarnation stops the recovered group's own attempts. Those of an outvoted copy's time have ended long ago.
+	needsFence := group != in.Group.Name && !in.Outvoted
+	if in.After == "" && needsFence {
 		if err := fence(ctx, c); err != nil { // a group that takes no writes still knows its commits
 			p.Unfenced = err.Error()
 		}

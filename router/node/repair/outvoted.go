@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/partition"
+	"lockstep/router/across/driver"
 	"lockstep/router/node/across"
 	"lockstep/router/node/remote"
 )
@@ -20,7 +22,9 @@ const maxAttempts = 50_000
 
 // Outvoted describes the transactions across groups that only an outvoted copy has.
 type Outvoted struct {
-	// The lost parts were prepared after the revision After, and not after Last.
+	// Shared is the copy's last revision that the group has too.
+	Shared uint64 `json:"shared"`
+	// The parts of the attempts were prepared after the revision After, and not after Last.
 	After    uint64   `json:"after"`
 	Last     uint64   `json:"last"`
 	Attempts []string `json:"attempts"`
@@ -28,13 +32,14 @@ type Outvoted struct {
 
 // ReadOutvoted reads a copy whose group has its history only up to the revision shared.
 func ReadOutvoted(v *partition.View, group string, shared uint64) (Outvoted, error) {
-	lost := Outvoted{After: shared, Last: v.Position().Revision}
+	lost := Outvoted{Shared: shared, After: shared, Last: v.Position().Revision}
 	prepared, err := v.Prepared()
 	if err != nil {
 		return lost, err
 	}
 	for _, p := range prepared {
-		if p.Revision > shared {
+		mayHaveLaterPart := len(p.Parts) > 1 // its revision is only that of the first
+		if p.Revision > shared || mayHaveLaterPart {
 			lost.Attempts = append(lost.Attempts, p.Attempt)
 		}
 	}
@@ -113,10 +118,43 @@ func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvo
 		Kept:        []uint64{lost.After},
 		Until:       map[uint64]uint64{lost.After: lost.Last},
 		Outvoted:    true,
+		shared:      lost.Shared,
 		attempts:    map[string]bool{},
 	}
 	for _, attempt := range lost.Attempts {
 		in.attempts[attempt] = true
 	}
 	return rp.searchEveryGroup(ctx, c, in)
+}
+
+// reportAborted lists a commit's parts as missing in the other groups that have aborted them. Their coordinator told
+// them to, because it had lost the record and didn't know that.
+func (rp *Repairer) reportAborted(ctx context.Context, r *coordinator.Record) error {
+	for _, g := range r.Groups() {
+		if g == r.Coordinator {
+			continue
+		}
+		err := rp.reportIfAborted(ctx, g, r)
+		if err != nil && !errors.Is(err, driver.ErrGone) {
+			return fmt.Errorf("ask group %s: %w", g.Name, err)
+		}
+	}
+	return nil
+}
+
+func (rp *Repairer) reportIfAborted(ctx context.Context, g coordinator.Group, r *coordinator.Record) error {
+	o, err := rp.Groups.Operate(ctx, g, r.Decision().Operation())
+	if err != nil {
+		return err
+	}
+	decided, err := participant.ParseDecided(o.Result)
+	if err != nil || decided.Status != participant.Aborted {
+		return err
+	}
+	loss := lossOf(r, partsIn(g, r))
+	if len(loss.Documents) == 0 {
+		return nil
+	}
+	_, err = rp.Groups.Operate(ctx, g, participant.Report{Losses: []participant.Loss{loss}}.Operation())
+	return err
 }

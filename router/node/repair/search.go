@@ -219,7 +219,12 @@ func (in *inquiry) read(v *partition.View, manifest []byte) (r *coordinator.Reco
 		return r, false, err
 	}
 	known, err := v.Across(r.ID)
-	return r, known == nil || !known.Status.Decided(), err
+	if known == nil || !known.Status.Decided() {
+		return r, true, err
+	}
+	// A recovered group asks the others before it decides. One that has outvoted a copy doesn't know that it must.
+	decidedOtherwise := known.Attempt != r.Attempt || known.Status != coordinator.Committed
+	return r, in.Outvoted && decidedOtherwise, err
 }
 
 // take restores what it can of a commit, and lists the rest as missing.
@@ -231,6 +236,12 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 	}
 	if !forgotten {
 		return nil
+	}
+	if in.Outvoted {
+		// This comes first, because a repeated search skips what was adopted.
+		if err := rp.reportAborted(ctx, r); err != nil {
+			return err
+		}
 	}
 	return rp.Adopt(ctx, r, in.Incarnation)
 }
@@ -245,28 +256,46 @@ func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordin
 	if err != nil {
 		return err
 	}
-	lost := in.lostParts(r, decided)
-	loss := participant.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
-	for _, p := range lost {
-		if len(p.Document) > 0 {
-			loss.Documents = append(loss.Documents, p.Document)
-		}
-	}
+	loss := lossOf(r, in.lostParts(r, decided))
 	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
-		loss.Revision = lost[0].PreparedAt
 		_, err = c.Operate(ctx, participant.Report{Losses: []participant.Loss{loss}}.Operation())
 	}
 	return err
 }
 
+// lossOf describes some parts of a commit as a loss.
+func lossOf(r *coordinator.Record, lost []coordinator.Part) participant.Loss {
+	loss := participant.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
+	if len(lost) > 0 {
+		loss.Revision = lost[0].PreparedAt
+	}
+	for _, p := range lost {
+		if len(p.Document) > 0 {
+			loss.Documents = append(loss.Documents, p.Document)
+		}
+	}
+	return loss
+}
+
+func partsIn(g coordinator.Group, r *coordinator.Record) []coordinator.Part {
+	return slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group != g })
+}
+
 // lostParts returns the group's parts of a commit that it has not applied.
 func (in *inquiry) lostParts(r *coordinator.Record, decided participant.Decided) []coordinator.Part {
-	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group != in.Group })
+	own := partsIn(in.Group, r)
 	switch decided.Status {
 	case participant.Committed:
 		return own[min(decided.Parts, len(own)):]
 	case participant.Missing:
 		// Parts that survived were applied by an earlier decide, whose receipt has expired.
+		if in.Outvoted {
+			survived := func(p coordinator.Part) bool { return p.PreparedAt <= in.shared }
+			if slices.ContainsFunc(own, survived) {
+				return nil
+			}
+			return own
+		}
 		return own[max(0, slices.IndexFunc(own, in.mayLackPart)):]
 	default:
 		return own

@@ -59,3 +59,15 @@ func TestASearchIsPinnedBeforeItAsks(t *testing.T) {
 		t.Errorf("it asked with a pinned context: %v, and ended with %v", e.askedPinned, err)
 	}
 }
+
+// The group has kept a prepare, and has applied it after the histories parted. Its receipt may have expired since.
+func TestAnOutvotedDecideIsNoLostPart(t *testing.T) {
+	us := coordinator.Group{Name: "us", Shard: 3}
+	in := inquiry{Group: us, Kept: []uint64{8}, Outvoted: true, shared: 10}
+	for preparedAt, want := range map[uint64]int{9: 0, 10: 0, 11: 1} {
+		r := &coordinator.Record{Parts: []coordinator.Part{{Group: us, PreparedAt: preparedAt}}}
+		if lost := in.lostParts(r, participant.Decided{Status: participant.Missing}); len(lost) != want {
+			t.Errorf("of a part with the revision %d, lost are %v, want %d", preparedAt, lost, want)
+		}
+	}
+}

@@ -111,7 +111,7 @@ func (s *Salvager) discardHere(ctx context.Context, q question) error {
 	if slices.ContainsFunc(h.all, (*heldCopy).awaitsComparison) {
 		return s.stillComparing()
 	}
-	if err := s.checkSearched(h); err != nil {
+	if err := s.awaitSearch(ctx, h); err != nil {
 		return err
 	}
 	return s.drop(ctx, h, q.Through)

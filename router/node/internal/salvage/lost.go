@@ -29,6 +29,7 @@ func (s *Salvager) readPage(ctx context.Context, h *heldCopy, spec api.SalvageSp
 	if h.Differed {
 		addNote(&page, differedNote)
 	}
+	s.addSearchNote(&page, h)
 	if page.From.AtLeast {
 		addNote(&page, "the group may have the first transactions after revision %d too, or others under the same revisions: "+
 			"ask the group for the first ids before you repeat them", page.From.Kept)

@@ -3,12 +3,14 @@ package salvage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/partition"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/repair"
@@ -17,25 +19,44 @@ import (
 // An outvoted copy may have parts of transactions across groups that the other groups have kept. Only that copy
 // can name them. Nothing records the search for them, so each start repeats it, and so does each recovery of the group.
 
-// searchPause is the time after a search that has failed.
-const searchPause = 2 * time.Second
+const (
+	// The pause after a search that has failed doubles up to maxSearchPause, because each reads the receipts of all groups.
+	firstSearchPause = time.Second
+	maxSearchPause   = 30 * time.Second
+	// searchPatience is how long failed searches keep an operator from discarding a copy. The disk may be needed.
+	searchPatience = 5 * time.Minute
+)
+
+const (
+	unsearchedNote = "the search for its parts of transactions across groups has not ended, so lockstep group repair may not list all yet"
+	unknownNote    = "its history can't be compared with the group's, so lockstep group repair doesn't list its parts of " +
+		"transactions across groups: compare the other groups with a fork"
+)
 
 // partSearch is the state of that search for one copy.
 type partSearch struct {
 	running atomic.Bool
 	// doneIn is the group's shard in which the search has last succeeded, or 0.
 	doneIn atomic.Uint64
-	// failure is nil until a search has failed.
-	failure atomic.Pointer[string]
+	// isUnknown means that the timelines don't tell where the histories part.
+	isUnknown atomic.Bool
+	// failure is nil unless the last search has failed.
+	failure atomic.Pointer[searchFailure]
 }
 
-// awaitsSearch reports whether a copy may be outvoted, and its group has not looked for the lost parts yet.
+// searchFailure describes a series of searches that have failed.
+type searchFailure struct {
+	since  time.Time
+	reason string
+	pause  time.Duration
+}
+
+// awaitsSearch reports whether a copy's group has yet to look for lost parts. Any copy may have been outvoted before it was set aside.
 func (s *Salvager) awaitsSearch(cat *catalog.Catalog, h *heldCopy) bool {
 	g, lives := cat.Group(h.Group)
 	hasOthers := lives && len(cat.Groups) > 1
-	mayBeOutvoted := h.Differed || h.parted.Load() != nil
 	isReadable := h.timeline.Load() != nil
-	return s.Repairer != nil && hasOthers && mayBeOutvoted && isReadable && h.search.doneIn.Load() != g.Shard
+	return s.Repairer != nil && hasOthers && isReadable && h.search.doneIn.Load() != g.Shard
 }
 
 // searchParts begins the searches for the copies of one id, and reports whether all have ended.
@@ -60,11 +81,17 @@ func (s *Salvager) runSearch(cat *catalog.Catalog, h *heldCopy) {
 	err := s.search(s.Self.Ctx, cat, g, h)
 	if err == nil {
 		h.search.doneIn.Store(g.Shard)
+		h.search.failure.Store(nil)
 		return
 	}
-	h.search.failure.Store(new(oneLine(err)))
-	s.Self.Log.Info("still asking the other groups what an outvoted copy has lost", "group", h.Group, "reason", err)
-	process.Sleep(s.Self.Ctx, searchPause)
+	failure := searchFailure{since: time.Now(), reason: oneLine(err), pause: firstSearchPause}
+	if last := h.search.failure.Load(); last != nil {
+		failure.since = last.since
+		failure.pause = min(2*last.pause, maxSearchPause)
+	}
+	h.search.failure.Store(&failure)
+	s.Self.Log.Info("set-aside data is not searched for lost parts yet; retrying", "group", h.Group, "reason", err)
+	process.Sleep(s.Self.Ctx, failure.pause)
 }
 
 func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.Group, h *heldCopy) error {
@@ -74,8 +101,12 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	}
 	own := h.timeline.Load()
 	shared := own.Shares(group)
-	if shared == 0 || shared >= own.Revision {
-		return nil // a guess could list parts that the group has applied
+	if shared == 0 {
+		h.search.isUnknown.Store(true) // a guess could list parts that the group has applied
+		return nil
+	}
+	if shared >= own.Revision {
+		return nil
 	}
 	var lost repair.Outvoted
 	var knowsParts bool
@@ -95,6 +126,18 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	return s.Repairer.SearchOutvoted(ctx, g.Name, lost)
 }
 
+// awaitSearch gives the search a moment. Most end at once, because the histories don't part.
+func (s *Salvager) awaitSearch(ctx context.Context, latest *heldCopy) error {
+	ctx, cancel := context.WithTimeout(ctx, lookWait)
+	defer cancel()
+	// If the time runs out, the refusal says more than the timeout.
+	refusal, _ := process.Await(ctx, s.Self, func() (refusal error, done bool) {
+		refusal = s.checkSearched(latest)
+		return refusal, refusal == nil
+	})
+	return refusal
+}
+
 // checkSearched refuses to discard the copies of one id while only they can name a lost part.
 func (s *Salvager) checkSearched(latest *heldCopy) error {
 	for _, h := range latest.all {
@@ -103,12 +146,28 @@ func (s *Salvager) checkSearched(latest *heldCopy) error {
 		}
 		advice := "try again"
 		if failure := h.search.failure.Load(); failure != nil {
-			advice = "make every group answer, and try again; the last attempt ended with: " + *failure
+			left := searchPatience - time.Since(failure.since)
+			if left <= 0 {
+				continue
+			}
+			advice = fmt.Sprintf("remove the cause and try again, or wait %s to discard the data without that search; the cause is: %s",
+				left.Round(time.Second), failure.reason)
 		}
 		return problem("starting", "node %s is still looking for parts of transactions across groups that %s has lost: %s",
 			s.Self.Config.Name, h.Group, advice)
 	}
 	return nil
+}
+
+// addSearchNote says if the list of missing parts may lack some of a copy's.
+func (s *Salvager) addSearchNote(page *api.Salvage, h *heldCopy) {
+	switch {
+	case !h.found.Load().hasParts:
+	case s.awaitsSearch(s.Catalog.Current(), h):
+		addNote(page, unsearchedNote)
+	case h.Differed && h.search.isUnknown.Load():
+		addNote(page, unknownNote)
+	}
 }
 
 // hasParts reports whether a state knows of a transaction across groups. What can't be read names no part.
