@@ -77,6 +77,9 @@ func (rc *Reconciler) KeepCatalog(r datadir.ReplicaID) error {
 	return rc.changeLedger(func(l former.Ledger) former.Ledger { return l.WithOutvotedCatalog(r) })
 }
 
+// KeepsCatalog reports whether KeepCatalog was called for a replica, also before a restart.
+func (rc *Reconciler) KeepsCatalog(r datadir.ReplicaID) bool { return rc.ledger().OutvotedCatalog == r }
+
 // findOutvotedCatalog compares the former states of the catalog with the present one. That comes before the node
 // acts on it, because the groups that only they knew would seem deleted.
 func (rc *Reconciler) findOutvotedCatalog() (found bool, err error) {

@@ -318,6 +318,10 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	if best.Unready {
 		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: fmt.Sprintf("the best copy of group %s is on node %s and is not open yet: try again, and read that node's log if this lasts; to give that copy up, stop the node", g.Name, p.Node)}
 	}
+	if best.Outvoted {
+		mixed := fmt.Sprintf("the copy on %s was outvoted, and may mix two histories: if possible, start another node first", p.Node)
+		p.Warnings = append(p.Warnings, mixed)
+	}
 	p.time, p.Revision, p.Unapplied = best.Time, best.Revision, best.LastIndex-min(best.LastIndex, best.Applied)
 	for _, s := range p.Copies {
 		if s.Status == "unavailable" && s.Revision > p.Revision {
@@ -340,7 +344,13 @@ func anyOutvoted(answers map[txlog.NodeID]recoverAnswer) bool {
 }
 
 // isBetter compares two members as an election does. Of two equal logs, the one that is ready wins.
+//
+// An outvoted member comes last. If both histories have used the same term, its log matches the leader's,
+// and its state has executed the other history's end on top of its own.
 func isBetter(a, b *recoverAnswer) bool {
+	if a.Outvoted != b.Outvoted {
+		return b.Outvoted
+	}
 	order := cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 	return order > 0 || order == 0 && b.Unready && !a.Unready
 }

@@ -36,6 +36,8 @@ func TestThePlanOfARecovery(t *testing.T) {
 	kept := func(applied, last, revision uint64) recoverAnswer {
 		return recoverAnswer{Replaced: &reconcile.ReplacedReplica{Replica: 9, Applied: applied, LastIndex: last, Revision: revision}}
 	}
+	outvoted := has(a, 3, 20, 16)
+	outvoted.Outvoted = true
 	rejoins := has(b, 3, 20, 15)
 	rejoins.Replaced = kept(99, 99, 99).Replaced
 	witness := recoverAnswer{Heard: map[string]heardReplica{c.String(): {Revision: 30}}}
@@ -48,6 +50,9 @@ func TestThePlanOfARecovery(t *testing.T) {
 		{"the higher term", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 50, 40), b: has(b, 3, 20, 15)}, "b", ""},
 		{"the longer log", map[txlog.NodeID]recoverAnswer{a: has(a, 3, 21, 15), b: has(b, 3, 20, 15)}, "a", ""},
 		{"one that differs", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: differs}, "a", ""},
+		{"an outvoted one with the same log", map[txlog.NodeID]recoverAnswer{a: outvoted, b: has(b, 3, 20, 15)}, "b", ""},
+		{"an outvoted one with a longer log", map[txlog.NodeID]recoverAnswer{a: outvoted, b: has(b, 3, 19, 15)}, "b", ""},
+		{"only an outvoted one", map[txlog.NodeID]recoverAnswer{a: outvoted}, "a", ""},
 		{"one that joins", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: joins}, "a", ""},
 		{"one of a former shard", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: elsewhere}, "a", ""},
 		{"a majority", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: leads}, "", "quorum_present"},

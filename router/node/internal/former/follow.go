@@ -162,7 +162,7 @@ func (t *transition) listShard(shard uint64) {
 		c.State = Spare
 		t.list(c)
 	case lives:
-		c.Group = g.Name
+		c.Group = cmp.Or(t.old.Groups[shard], g.Name) // two histories of the catalog can give one shard to different groups
 		source := datadir.ReplicaID{Shard: g.Origin.Shard, Replica: g.Origin.Replica}
 		if g.Origin.NodeID == t.Self && source == c.Of {
 			c.Of.Replica = 0 // the group has all of that log

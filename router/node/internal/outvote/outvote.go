@@ -44,6 +44,7 @@ type Guard struct {
 	}
 	Reconciler interface {
 		KeepCatalog(r datadir.ReplicaID) error
+		KeepsCatalog(r datadir.ReplicaID) bool
 		KeepDuplicate(c *replica.Replica, own Timeline) error
 	}
 }
@@ -92,6 +93,9 @@ func (g *Guard) addToReport(r *monitor.NodeReport) {
 
 // watch asks each new primary, until the replica closes.
 func (g *Guard) watch(c *replica.Replica) {
+	if g.Reconciler.KeepsCatalog(datadir.ReplicaID{Shard: c.Shard, Replica: c.Log.Replica()}) {
+		giveUp(c, 0) // it was outvoted before the restart, and a recovery must know that even without a leader
+	}
 	changed := make(chan struct{}, 1)
 	defer c.Log.Watch(func(txlog.LeaderEvent) {
 		select {
@@ -131,7 +135,9 @@ func (g *Guard) agrees(c *replica.Replica, leader txlog.NodeID, q question) bool
 	index, own := c.State.Position().Index, TimelineOf(c.State)
 	a, err := g.ask(g.Self.Ctx, c.Group, leader, q)
 	// If a group's logs match and its states don't, a verdict decides. The catalog has no verdicts.
-	if err != nil || !a.Lacks && !((a.Compacted || c.Group == catalog.SystemGroup) && own.Contradicts(a.Timeline)) {
+	timelineDecides := a.Compacted || c.Group == catalog.SystemGroup
+	differs := IsGivenUp(c) || a.Lacks || timelineDecides && own.Contradicts(a.Timeline)
+	if err != nil || !differs {
 		return err == nil
 	}
 	defer g.replaceCatalog(c, leader) // after the lock is released
