@@ -281,6 +281,9 @@ func TestSlowAnOutvotedCopyIsKept(t *testing.T) {
 			if page.From.Kept > 0 && strings.Contains(lostIDs(page), "open-kept") {
 				t.Errorf("the answer is %+v", page)
 			}
+			if strings.Contains(lostIDs(page), "open-new") {
+				t.Errorf("it lists what the group has: %s", lostIDs(page))
+			}
 			if name != "after many elections" { // nothing tells then which tokens it knew
 				n3.answerHas("", "/v1/audit", "of leaver is revoked again")
 			}
@@ -400,4 +403,30 @@ func testAWitnessStopsTheOldFolderThatHasOutvotedIt(t *testing.T) {
 	n3.answerHas("", "/v1/salvage/bank?id="+folder, "open-lost") // its log may be listed too
 	n3.answerHas("", "/v1/audit", "of leaver is revoked again")
 	n1.answerHas("", "/v1/groups/bank/tables/accounts/rows?key=new11", `"balance"`)
+}
+
+// Its state may mix two histories, and after a restart no leader is left to tell it that again.
+func TestSlowAnOutvotedCatalogIsNoSourceAfterARestart(t *testing.T) {
+	simulate(t, testAnOutvotedCatalogIsNoSourceAfterARestart)
+}
+
+func testAnOutvotedCatalogIsNoSourceAfterARestart(t *testing.T) {
+	a := newAbsence(t, engine.FormatUpkeep, uncompacted)
+	n1, n2, n3 := a.n1, a.n2, a.n3
+	a.outvote(0)
+	n3.takeOver("system")
+	var log logBuffer
+	n1.cfg.Log = log.logger()
+	a.at("vouch for") // or else n2 may help to replace n1 before it ends
+	n1.start()
+	wantFinal(t, n2.ends(), "is an old copy", "n1 remembers")
+	a.at("")
+	awaits(t, "n1 says that it is outvoted", func() bool { return strings.Contains(log.String(), "the catalog's leader lacks") })
+	n3.crash()
+	n1.crash()
+
+	n1.start()
+	n1.answerHas("", "/v1/groups/system/recover", "the copy on n1 was outvoted")
+	n3.start()
+	n1.answerHas("", "/v1/groups/system/recover", `"node":"n3","revision"`)
 }

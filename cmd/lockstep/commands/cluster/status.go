@@ -160,7 +160,8 @@ func writeDivergences(w io.Writer, s *client.Status) error {
 			what := "It is out of service and is being rebuilt from a good copy; keep its node running."
 			switch {
 			case p.Status != "diverged" && p.Role != "joining":
-				what = "It was rebuilt from a good copy; look for the cause: a failing disk or memory, changed files, another build of the program."
+				what = "It was rebuilt from a good copy; unless that names the cause, look for it: " +
+					"a failing disk or memory, changed files, another build of the program."
 			case g.Status == api.HealthNoPrimary || g.Status == api.HealthNoQuorum:
 				what = "It can't be rebuilt without a primary; if that lasts although all nodes run, see lockstep group recover " + g.Name + " --plan."
 			}

@@ -115,7 +115,10 @@ func (f *Folder) Salvage(ctx context.Context, spec api.SalvageSpec, out io.Write
 		if c.quarantined {
 			addNote(&page, differedNote)
 		}
-		if err := listLost(part, spec.After, spec, &page); err != nil {
+		if spec.After > found.last {
+			addNote(&page, "this copy ends at revision %d: if it was outvoted, it has lost transactions before that, so leave out --after", found.last)
+		}
+		if err := listLost(part, spec.After, spec, nil, &page); err != nil {
 			return err
 		}
 		if out == nil {

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/feed"
 	"lockstep/engine/partition"
 	"lockstep/router/api"
+	"lockstep/router/node/timing"
 )
 
 // pageBytes ends a page of lost transactions early, so that it fits into an answer between nodes.
@@ -30,18 +31,52 @@ func (s *Salvager) readPage(ctx context.Context, h *heldCopy, spec api.SalvageSp
 		addNote(&page, differedNote)
 	}
 	s.addSearchNote(&page, h)
-	if page.From.AtLeast {
+	group := s.presentView(ctx, h)
+	if group != nil {
+		defer group.Close()
+	}
+	switch {
+	case h.Differed:
+		addNote(&page, "the group may have some of these transactions too: repeat one only with its id and caller, or ask the group for its id first")
+	case page.From.AtLeast:
 		addNote(&page, "the group may have the first transactions after revision %d too, or others under the same revisions: "+
 			"ask the group for the first ids before you repeat them", page.From.Kept)
 	}
 	err := s.read(ctx, h, func(part *partition.Partition) error {
-		return listLost(part, page.From.Kept, spec, &page)
+		return listLost(part, page.From.Kept, spec, group, &page)
 	})
 	return page, err
 }
 
+// presentView returns the state of a copy's group if the copy has differed and this node has that state. Otherwise it returns nil.
+// An outvoted copy can execute the end of its group's log before it is stopped, so not all its later transactions are lost.
+func (s *Salvager) presentView(ctx context.Context, h *heldCopy) *partition.View {
+	c := s.Replicas.Get(h.Group)
+	if !h.Differed || c == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
+	defer cancel()
+	_ = c.CatchUp(ctx) // an earlier state only leaves out fewer
+	v, err := c.State.View()
+	if err != nil {
+		return nil
+	}
+	return v
+}
+
+// hasExecuted reports whether a group remembers the same execution of a transaction. group may be nil.
+func hasExecuted(group *partition.View, e *feed.Event) bool {
+	if group == nil {
+		return false
+	}
+	o, found, err := group.Outcome(e.ID)
+	return err == nil && found && o.TimeMillis == e.TimeMillis
+}
+
 // listLost fills a page from a state's change feed after the revision kept, and notes what the feed doesn't tell.
-func listLost(part *partition.Partition, kept uint64, spec api.SalvageSpec, page *api.Salvage) error {
+// It leaves out what group has executed too, unless that is nil.
+func listLost(part *partition.Partition, kept uint64, spec api.SalvageSpec, group *partition.View, page *api.Salvage) error {
 	v, err := part.View()
 	if err != nil {
 		return err
@@ -66,12 +101,23 @@ func listLost(part *partition.Partition, kept uint64, spec api.SalvageSpec, page
 		after = max(compacted.Earliest, spec.After)
 	}
 
-	err = addTransactions(v.View, after, spec.Limit, page)
+	var leftOut uint64
+	isLost := func(e *feed.Event) bool {
+		if hasExecuted(group, e) {
+			leftOut++
+			return false
+		}
+		return true
+	}
+	err = addTransactions(v.View, after, spec.Limit, isLost, page)
 	if errors.Is(err, engine.ErrNeverHad) {
 		return api.UnknownRevision("after", after, pos.Revision)
 	}
+	if leftOut > 0 {
+		addNote(page, "transactions that the group has executed too are left out; a fork has their effects")
+	}
 	end := cmp.Or(page.Next, pos.Revision)
-	hasGaps := end > after+uint64(len(page.Transactions))
+	hasGaps := end > after+uint64(len(page.Transactions))+leftOut
 	if hasGaps {
 		addNote(page, "the other revisions from %d to %d have no entry in the change feed, such as aborted transactions and schema changes",
 			after+1, end)
@@ -84,8 +130,8 @@ func probeFeed(v *engine.View, after uint64) error {
 	return v.Events(after, func(*feed.Event) bool { return false })
 }
 
-// addTransactions fills a page with the events after a revision. Any page has room for the first one.
-func addTransactions(v *engine.View, after uint64, limit int, page *api.Salvage) error {
+// addTransactions fills a page with the lost events after a revision. Any page has room for the first one.
+func addTransactions(v *engine.View, after uint64, limit int, isLost func(*feed.Event) bool, page *api.Salvage) error {
 	var size int
 	var unreadable error
 	err := v.Events(after, func(e *feed.Event) (more bool) {
@@ -94,6 +140,9 @@ func addTransactions(v *engine.View, after uint64, limit int, page *api.Salvage)
 		if n > 0 && isFull {
 			page.Next = page.Transactions[n-1].Revision
 			return false
+		}
+		if !isLost(e) {
+			return true
 		}
 		doc := e.AppendJSON(nil)
 		size += len(doc)
