@@ -150,10 +150,20 @@ func (m *member) recordCommit(group, id string) {
 
 // The coordinator us has lost its commit, so it tells asia to abort what eu has applied.
 func TestSlowAnOutvotedCoordinatorAbortsNoPartUnnoticed(t *testing.T) {
-	simulate(t, testAnOutvotedCoordinatorAbortsNoPartUnnoticed)
+	simulateCase(t, "it goes on", func(t *testing.T) { abortInAsia(t, func(o *outvoting) { o.n1.start() }) })
+	simulateCase(t, "it is recovered", func(t *testing.T) {
+		abortInAsia(t, func(o *outvoting) {
+			o.n2.crash()
+			o.n3.answerHas("", "/v1/groups/system/recover", `"token"`)
+			o.n3.rebuild("system")
+			o.n3.answerHas("", "/v1/groups/us/recover", `"token"`)
+			o.n3.rebuild("us")
+			o.n1.start()
+		})
+	})
 }
 
-func testAnOutvotedCoordinatorAbortsNoPartUnnoticed(t *testing.T) {
+func abortInAsia(t *testing.T, then func(*outvoting)) {
 	o := newOutvoting(t, 4, "a")
 	n4 := o.nodes[3]
 	o.n1.createBank("asia", `"n4"`, "a")
@@ -162,6 +172,9 @@ func testAnOutvotedCoordinatorAbortsNoPartUnnoticed(t *testing.T) {
 	n4.stop()
 	o.n1.recordCommit("us", "a")
 	o.n1.awaitBalance("eu", "a", 90)
+	for range 60 { // so that the copy isn't taken for a spare
+		o.n1.must("POST", inUS, `{"steps": []}`)
+	}
 	o.outvote()
 	n4.remove("runs.json")
 	n4.start()
@@ -169,7 +182,7 @@ func testAnOutvotedCoordinatorAbortsNoPartUnnoticed(t *testing.T) {
 		status, _ := n4.as("", "POST", "/v1/groups/asia/transactions", `{"steps": [{"get": {"table": "accounts", "key": ["'a'"], "as": "a"}}]}`)
 		return status == 200
 	})
-	o.n1.start()
+	then(o)
 
 	o.repair("asia", "a")
 	o.n3.awaitBalance("asia", "a", 110)

@@ -413,7 +413,7 @@ func TestSlowAnOutvotedCatalogIsNoSourceAfterARestart(t *testing.T) {
 func testAnOutvotedCatalogIsNoSourceAfterARestart(t *testing.T) {
 	a := newAbsence(t, engine.FormatUpkeep, uncompacted)
 	n1, n2, n3 := a.n1, a.n2, a.n3
-	a.outvote(0)
+	a.outvote(1) // with equal terms, it could confirm its own replacement
 	n3.takeOver("system")
 	var log logBuffer
 	n1.cfg.Log = log.logger()
@@ -428,5 +428,6 @@ func testAnOutvotedCatalogIsNoSourceAfterARestart(t *testing.T) {
 	n1.start()
 	n1.answerHas("", "/v1/groups/system/recover", "the copy on n1 was outvoted")
 	n3.start()
+	n1.answerHas("", "/v1/groups/system/recover", "so it is not used")
 	n1.answerHas("", "/v1/groups/system/recover", `"node":"n3","revision"`)
 }

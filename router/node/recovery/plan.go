@@ -318,10 +318,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	if best.Unready {
 		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: fmt.Sprintf("the best copy of group %s is on node %s and is not open yet: try again, and read that node's log if this lasts; to give that copy up, stop the node", g.Name, p.Node)}
 	}
-	if best.Outvoted {
-		mixed := fmt.Sprintf("the copy on %s was outvoted, and may mix two histories: if possible, start another node first", p.Node)
-		p.Warnings = append(p.Warnings, mixed)
-	}
+	p.Warnings = append(p.Warnings, outvotedWarnings(cat, g, p.at, answers)...)
 	p.time, p.Revision, p.Unapplied = best.Time, best.Revision, best.LastIndex-min(best.LastIndex, best.Applied)
 	for _, s := range p.Copies {
 		if s.Status == "unavailable" && s.Revision > p.Revision {
@@ -341,6 +338,22 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 // anyOutvoted reports whether a majority that answers its leader may be unable to commit.
 func anyOutvoted(answers map[txlog.NodeID]recoverAnswer) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(answers)), func(a recoverAnswer) bool { return a.Outvoted })
+}
+
+// outvotedWarnings says what becomes of each outvoted member.
+func outvotedWarnings(cat *catalog.Catalog, g catalog.Group, source txlog.NodeID, answers map[txlog.NodeID]recoverAnswer) (all []string) {
+	for _, row := range cat.Replicas(g.Name) {
+		a := answers[row.Node]
+		if !a.Outvoted || a.Diverged {
+			continue
+		}
+		fate := "so it is not used, even if it has more: lockstep group salvage lists it afterwards"
+		if row.Node == source {
+			fate = "but no better one answers: if possible, start another node first"
+		}
+		all = append(all, fmt.Sprintf("the copy on %s was outvoted and may mix two histories, %s", cat.NodeName(row.Node), fate))
+	}
+	return all
 }
 
 // isBetter compares two members as an election does. Of two equal logs, the one that is ready wins.

@@ -93,3 +93,13 @@ func TestThePlanOfARecovery(t *testing.T) {
 		t.Errorf("while it is rebuilt: %v", err)
 	}
 }
+
+func TestAFailoverIsNotPlannedByAnOutvotedCatalog(t *testing.T) {
+	outvoted, sound := recoverAnswer{Revision: 9, Outvoted: true}, recoverAnswer{Revision: 5}
+	if isNewerCatalog(outvoted, sound) || !isNewerCatalog(sound, outvoted) {
+		t.Error("the outvoted catalog counts as the newer one")
+	}
+	if isNewerCatalog(recoverAnswer{}, outvoted) {
+		t.Error("a node without a catalog counts as newer")
+	}
+}

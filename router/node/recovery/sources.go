@@ -61,7 +61,8 @@ func (rp *Planner) Survey(ctx context.Context, nodes []catalog.Node) (s Survey, 
 	newest := rp.Self.ID
 	var ids []txlog.NodeID
 	for _, row := range nodes {
-		if ids = append(ids, row.ID); answers[row.ID].Revision > answers[newest].Revision {
+		ids = append(ids, row.ID)
+		if a, answered := answers[row.ID]; answered && isNewerCatalog(a, answers[newest]) {
 			newest = row.ID
 		}
 	}
@@ -77,6 +78,14 @@ func (rp *Planner) Survey(ctx context.Context, nodes []catalog.Node) (s Survey, 
 		return s, &api.Problem{Code: "starting", Detail: s.Refused}
 	}
 	return s, nil
+}
+
+// isNewerCatalog ranks an outvoted catalog last, like isBetter. The groups must be those of the catalog that is chosen.
+func isNewerCatalog(a, b recoverAnswer) bool {
+	if a.Outvoted != b.Outvoted {
+		return b.Outvoted && a.Revision > 0
+	}
+	return a.Revision > b.Revision
 }
 
 // findSources is Survey by this node's catalog.

@@ -237,11 +237,9 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 	if !forgotten {
 		return nil
 	}
-	if in.Outvoted {
-		// This comes first, because a repeated search skips what was adopted.
-		if err := rp.reportAborted(ctx, r); err != nil {
-			return err
-		}
+	// This comes first, because later searches skip what was adopted. A recovery may follow an outvoting, so its search does it too.
+	if err := rp.reportAborted(ctx, r); err != nil {
+		return err
 	}
 	return rp.Adopt(ctx, r, in.Incarnation)
 }

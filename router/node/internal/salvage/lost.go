@@ -17,6 +17,9 @@ import (
 // pageBytes ends a page of lost transactions early, so that it fits into an answer between nodes.
 const pageBytes = 4 << 20
 
+// maxLeftOut ends a page early too, because each transaction that is left out has cost a look-up.
+const maxLeftOut = 20_000
+
 const differedNote = "this copy differed from the others, so its rows may be wrong, or differ without any transaction: " +
 	"compare a fork with the group"
 
@@ -65,13 +68,13 @@ func (s *Salvager) presentView(ctx context.Context, h *heldCopy) *partition.View
 	return v
 }
 
-// hasExecuted reports whether a group remembers the same execution of a transaction. group may be nil.
+// hasExecuted reports whether a group remembers the same commit of a transaction. group may be nil.
 func hasExecuted(group *partition.View, e *feed.Event) bool {
 	if group == nil {
 		return false
 	}
 	o, found, err := group.Outcome(e.ID)
-	return err == nil && found && o.TimeMillis == e.TimeMillis
+	return err == nil && found && o.Committed && o.TimeMillis == e.TimeMillis
 }
 
 // listLost fills a page from a state's change feed after the revision kept, and notes what the feed doesn't tell.
@@ -132,7 +135,7 @@ func probeFeed(v *engine.View, after uint64) error {
 
 // addTransactions fills a page with the lost events after a revision. Any page has room for the first one.
 func addTransactions(v *engine.View, after uint64, limit int, isLost func(*feed.Event) bool, page *api.Salvage) error {
-	var size int
+	var size, leftOut int
 	var unreadable error
 	err := v.Events(after, func(e *feed.Event) (more bool) {
 		n := len(page.Transactions)
@@ -142,7 +145,11 @@ func addTransactions(v *engine.View, after uint64, limit int, isLost func(*feed.
 			return false
 		}
 		if !isLost(e) {
-			return true
+			leftOut++
+			if leftOut == maxLeftOut {
+				page.Next = e.Revision
+			}
+			return page.Next == 0
 		}
 		doc := e.AppendJSON(nil)
 		size += len(doc)
