@@ -15,3 +15,13 @@ func TestNobodyIsToldToStartNodesThatRun(t *testing.T) {
 		t.Errorf("the advice is %q", got)
 	}
 }
+
+func TestNobodyIsToldToStartAReplacedNode(t *testing.T) {
+	replaced := ReplacedName("n1", "f9fd68470123abcd")
+	if got := Silence([]string{replaced}, "recover"); strings.Contains(got, "check whether") || !strings.HasSuffix(got, ": recover") {
+		t.Errorf("alone: %s", got)
+	}
+	if got := Silence([]string{replaced, "n2-lost-and-found"}, "recover"); !strings.HasPrefix(got, "check whether n2-lost-and-found are") {
+		t.Errorf("beside another node: %s", got)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"lockstep/engine"
+	"lockstep/router/internal/advice"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/replica"
@@ -200,6 +201,5 @@ func (jn *Joiner) register(ctx context.Context, sys *replica.Replica, req *joinR
 
 // lostName returns the new name for a node that lost its data and whose replacement takes its name.
 func lostName(row catalog.Node) string {
-	const keep = 40
-	return fmt.Sprintf("%.*s-lost-%s", keep, row.Name, row.ID.String()[:8])
+	return advice.ReplacedName(row.Name, row.ID.String())
 }

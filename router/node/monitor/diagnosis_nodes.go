@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/internal/advice"
 	"lockstep/router/node/config"
 )
 
@@ -206,6 +207,10 @@ func affected(name string, s *api.ClusterStatus) string {
 
 // unresponsiveAdvice returns advice for one unresponsive node while the others have a majority.
 func unresponsiveAdvice(name string, s *api.ClusterStatus) string {
+	if advice.IsReplaced(name) {
+		return "it was replaced, and leaves the cluster when each of its groups has a majority or is deleted; " +
+			"if you have kept its folder, " + advice.ReadFolder + " reads the copies there"
+	}
 	hasReplicas := slices.ContainsFunc(s.Groups, func(g api.GroupStatus) bool {
 		return slices.ContainsFunc(g.Partitions, func(p api.PartitionStatus) bool { return p.Node == name })
 	})
@@ -213,9 +218,9 @@ func unresponsiveAdvice(name string, s *api.ClusterStatus) string {
 	if !hasReplicas {
 		lost = "only if it won't come back: lockstep node remove " + name
 	}
-	advice := "start it if it isn't running, and it catches up by itself; if it is running, its address may have changed: restart it with --join and another node's raft address; "
+	start := "start it if it isn't running, and it catches up by itself; if it is running, its address may have changed: restart it with --join and another node's raft address; "
 	if slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Certificate != nil }) {
-		advice += "look for an expired or rejected certificate in its log; "
+		start += "look for an expired or rejected certificate in its log; "
 	}
-	return advice + lost
+	return start + lost
 }

@@ -43,7 +43,7 @@ func recoveryWithBackups(cat *catalog.Catalog, g catalog.Group, answers map[txlo
 	p, err := recoveryOf(cat, g, answers)
 	saved := savedLog(list, g.Shard)
 	if refusal, ok := errors.AsType[*api.Problem](err); ok && refusal.Code == "no_copy" {
-		refusal.Detail += "; " + withoutCopy(g, list, saved)
+		refusal.Detail += "; " + formerCopies(g) + "; " + withoutCopy(g, list, saved)
 	}
 	if err != nil {
 		return nil, err
@@ -97,6 +97,12 @@ func compareWithBackup(p *api.RecoveryPlan) string {
 	return fmt.Sprintf("the cluster's backup %s more than the copy on %s: revisions %d to %d%s; "+
 		"after the recovery, restore it beside the group to get them back: %s",
 		has, p.Node, p.Revision+1, p.Saved.Revision, p.Saved.Doubt(), advice.RestoreBeside(p.Group, p.Saved.Arguments()))
+}
+
+// formerCopies names the places that may have more than a backup.
+func formerCopies(g catalog.Group) string {
+	return fmt.Sprintf("before you turn to a backup, look for set-aside data with lockstep group salvage %s, "+
+		"and for copies in a folder that you have kept with %s", g.Name, advice.ReadFolder)
 }
 
 func withoutCopy(g catalog.Group, list api.BackupList, saved *api.SavedLog) string {

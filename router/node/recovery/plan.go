@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/internal/advice"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/internal/outvote"
@@ -313,7 +314,11 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		return nil, &api.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("all nodes of group %s answer, and none has a usable copy", g.Name)}
 	}
 	if best == nil {
-		return nil, &api.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("no node that answers has a copy of group %s: start one of %s", g.Name, strings.Join(away, ", "))}
+		detail := "no node that answers has a copy of group " + g.Name
+		if mayReturn := advice.MayReturn(away); len(mayReturn) > 0 {
+			detail += ": start one of " + strings.Join(mayReturn, ", ")
+		}
+		return nil, &api.Problem{Code: "no_copy", Group: g.Name, Detail: detail}
 	}
 	if best.Unready {
 		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: fmt.Sprintf("the best copy of group %s is on node %s and is not open yet: try again, and read that node's log if this lasts; to give that copy up, stop the node", g.Name, p.Node)}

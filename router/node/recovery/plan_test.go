@@ -103,3 +103,19 @@ func TestAFailoverIsNotPlannedByAnOutvotedCatalog(t *testing.T) {
 		t.Error("a node without a catalog counts as newer")
 	}
 }
+
+func TestAGroupWithoutACopyLeadsToFormerCopies(t *testing.T) {
+	cat := &catalog.Catalog{
+		Nodes:       []catalog.Node{{ID: 1, Name: "n1-lost-f9fd6847"}},
+		AllReplicas: []catalog.Replica{{Group: "solo", Node: 1, ID: 1, Kind: catalog.KindData}},
+	}
+	_, err := recoveryWithBackups(cat, catalog.Group{Name: "solo", Shard: 7}, nil, api.BackupList{})
+	if err == nil || strings.Contains(err.Error(), "start one of") {
+		t.Fatalf("the answer is %v", err)
+	}
+	for _, command := range []string{"lockstep group salvage solo", "lockstep group salvage --data FOLDER"} {
+		if !strings.Contains(err.Error(), command) {
+			t.Errorf("the answer lacks %q: %v", command, err)
+		}
+	}
+}

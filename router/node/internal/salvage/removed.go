@@ -6,14 +6,12 @@ import (
 	"slices"
 
 	"lockstep/router/api"
+	"lockstep/router/internal/advice"
 	"lockstep/router/node/catalog"
 )
 
 // A removed node never answers again, but its folder keeps what it had set aside. So the other nodes copy its last
 // report into the catalog, and list that data until an operator discards it. Folder reads it.
-
-// readFolder is the command for the data of a removed node.
-const readFolder = "lockstep group salvage --data FOLDER"
 
 // unrecorded returns the data of removed nodes that only their last reports have.
 func (s *Salvager) unrecorded(cat *catalog.Catalog) (found []catalog.RemovedData) {
@@ -65,7 +63,7 @@ func (s *Salvager) removedCopies(cat *catalog.Catalog) (found []foundCopy) {
 				Node:    cat.NodeName(d.Node),
 				ID:      "removed-" + d.Node.String(),
 				AtLeast: true,
-				Error:   "the node was removed, and the data stays in its folder; " + readFolder + " reads it there",
+				Error:   "the node was removed, and the data stays in its folder; " + advice.ReadFolder + " reads it there",
 			},
 		})
 	}
@@ -87,6 +85,6 @@ func removedTrouble(copies []foundCopy) api.Trouble {
 		Affects:  "it may have transactions or revocations that the cluster lacks",
 		Do: fmt.Sprintf("keep the data folder, and read it on its machine with %s; "+
 			"afterwards, or if the folder is lost, lockstep group salvage %s --id %s --discard takes it off the list",
-			readFolder, copies[0].Group, copies[0].ID),
+			advice.ReadFolder, copies[0].Group, copies[0].ID),
 	}
 }

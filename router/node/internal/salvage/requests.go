@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"lockstep/router/api"
+	"lockstep/router/internal/advice"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/remote"
@@ -205,11 +206,11 @@ func (s *Salvager) nothingSetAside(group string, missing []string) error {
 	if missing != nil {
 		detail += ", except perhaps on " + someNodes(missing) + ", which did not answer"
 	}
-	advice := "lockstep group salvage lists what there is"
+	remedy := "lockstep group salvage lists what there is"
 	if len(s.Catalog.Current().Removed) > 0 { // a node that was away until its removal has reported nothing
-		advice += ", and " + readFolder + " reads the data folder of a removed node"
+		remedy += ", and " + advice.ReadFolder + " reads the data folder of a removed node"
 	}
-	return groupProblem("not_found", group, "%s: %s", detail, advice)
+	return groupProblem("not_found", group, "%s: %s", detail, remedy)
 }
 
 // notConfirmed refuses to discard a copy that has more than the operator has seen.
