@@ -18,7 +18,7 @@ func Silence(nodes []string, lost string) string {
 	}
 	mayReturn := MayReturn(nodes)
 	if len(mayReturn) == 0 {
-		return "nodes that were replaced never return, so go on without them: " + lost
+		return "the nodes that are away were replaced; unless you still have their data: " + lost
 	}
 	return fmt.Sprintf("check whether %s are running, and start those that aren't; if they are, their addresses "+
 		"may have changed: restart one node with --join and the raft addresses of the others; "+
@@ -33,7 +33,7 @@ var replacedName = regexp.MustCompile(`-lost-[0-9a-f]{8}$`)
 // ReplacedName returns the new name for a node that has lost its data, and whose replacement takes its name. id is hexadecimal.
 func ReplacedName(name, id string) string { return fmt.Sprintf("%.40s-lost-%.8s", name, id) }
 
-// IsReplaced reports whether a node has a ReplacedName. Nobody can start such a node.
+// IsReplaced reports whether a node has a ReplacedName. Its data is lost, or too old to start from.
 func IsReplaced(name string) bool { return replacedName.MatchString(name) }
 
 // MayReturn returns the nodes that are not replaced.

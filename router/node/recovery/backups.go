@@ -101,6 +101,9 @@ func compareWithBackup(p *api.RecoveryPlan) string {
 
 // formerCopies names the places that may have more than a backup.
 func formerCopies(g catalog.Group) string {
+	if g.Name == catalog.SystemGroup { // the list of set-aside data needs the catalog
+		return "before you turn to a backup, look for copies in the nodes' folders with " + advice.ReadFolder
+	}
 	return fmt.Sprintf("before you turn to a backup, look for set-aside data with lockstep group salvage %s, "+
 		"and for copies in a folder that you have kept with %s", g.Name, advice.ReadFolder)
 }

@@ -307,7 +307,8 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		}
 		p.Warnings = append(p.Warnings, lost)
 	}
-	if best == nil && g.Origin != nil {
+	sourceMayReturn := g.Origin != nil && !advice.IsReplaced(cat.NodeName(g.Origin.NodeID))
+	if best == nil && sourceMayReturn {
 		return nil, &api.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("group %s is being rebuilt from the copy on node %s, and no other has it: wait for that node, or start it", g.Name, cat.NodeName(g.Origin.NodeID))}
 	}
 	if best == nil && len(away) == 0 {

@@ -99,7 +99,7 @@ func TestAFailoverIsNotPlannedByAnOutvotedCatalog(t *testing.T) {
 	if isNewerCatalog(outvoted, sound) || !isNewerCatalog(sound, outvoted) {
 		t.Error("the outvoted catalog counts as the newer one")
 	}
-	if isNewerCatalog(recoverAnswer{}, outvoted) {
+	if isNewerCatalog(recoverAnswer{}, outvoted) || !isNewerCatalog(outvoted, recoverAnswer{}) {
 		t.Error("a node without a catalog counts as newer")
 	}
 }
@@ -109,8 +109,9 @@ func TestAGroupWithoutACopyLeadsToFormerCopies(t *testing.T) {
 		Nodes:       []catalog.Node{{ID: 1, Name: "n1-lost-f9fd6847"}},
 		AllReplicas: []catalog.Replica{{Group: "solo", Node: 1, ID: 1, Kind: catalog.KindData}},
 	}
-	_, err := recoveryWithBackups(cat, catalog.Group{Name: "solo", Shard: 7}, nil, api.BackupList{})
-	if err == nil || strings.Contains(err.Error(), "start one of") {
+	restored := catalog.Group{Name: "solo", Shard: 7, Origin: &catalog.Origin{NodeID: 1}}
+	_, err := recoveryWithBackups(cat, restored, nil, api.BackupList{})
+	if err == nil || strings.Contains(err.Error(), "n1-lost") {
 		t.Fatalf("the answer is %v", err)
 	}
 	for _, command := range []string{"lockstep group salvage solo", "lockstep group salvage --data FOLDER"} {

@@ -82,8 +82,9 @@ func (rp *Planner) Survey(ctx context.Context, nodes []catalog.Node) (s Survey, 
 
 // isNewerCatalog ranks an outvoted catalog last, like isBetter. The groups must be those of the catalog that is chosen.
 func isNewerCatalog(a, b recoverAnswer) bool {
-	if a.Outvoted != b.Outvoted {
-		return b.Outvoted && a.Revision > 0
+	bothHaveOne := a.Revision > 0 && b.Revision > 0
+	if bothHaveOne && a.Outvoted != b.Outvoted {
+		return b.Outvoted
 	}
 	return a.Revision > b.Revision
 }

@@ -57,6 +57,7 @@ type inquiry struct {
 	Outvoted bool `json:"outvoted,omitempty"`
 	// These are as in the type Outvoted. Only the asking node needs them.
 	shared   uint64
+	last     uint64
 	attempts map[string]bool
 }
 

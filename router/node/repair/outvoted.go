@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
@@ -119,12 +120,23 @@ func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvo
 		Until:       map[uint64]uint64{lost.After: lost.Last},
 		Outvoted:    true,
 		shared:      lost.Shared,
+		last:        lost.Last,
 		attempts:    map[string]bool{},
 	}
 	for _, attempt := range lost.Attempts {
 		in.attempts[attempt] = true
 	}
 	return rp.searchEveryGroup(ctx, c, in)
+}
+
+// mayBeAbortedElsewhere reports whether the group may have lost its record of a commit, and then have told a third group to abort.
+// A recovered group asks the others first, so only an outvoted copy causes that.
+func (in *inquiry) mayBeAbortedElsewhere(r *coordinator.Record) bool {
+	if !in.Outvoted || !in.mayLackRecord(r) {
+		return false
+	}
+	others := slices.DeleteFunc(r.Groups(), func(g coordinator.Group) bool { return g == r.Coordinator })
+	return len(others) > 1 && r.Revision <= in.last
 }
 
 // reportAborted lists a commit's parts as missing in the other groups that have aborted them. Their coordinator told

@@ -234,12 +234,13 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 			return err
 		}
 	}
+	if in.mayBeAbortedElsewhere(r) { // also if a recovery's search has adopted it already
+		if err := rp.reportAborted(ctx, r); err != nil {
+			return err
+		}
+	}
 	if !forgotten {
 		return nil
-	}
-	// This comes first, because later searches skip what was adopted. A recovery may follow an outvoting, so its search does it too.
-	if err := rp.reportAborted(ctx, r); err != nil {
-		return err
 	}
 	return rp.Adopt(ctx, r, in.Incarnation)
 }
