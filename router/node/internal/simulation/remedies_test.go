@@ -79,12 +79,13 @@ func (o *operator) failOver(a advice) bool {
 	return o.confirm(a)
 }
 
-// overrideFence is for nodes that wait for a site whose majority is away, while its rest serves.
+// overrideFence is for nodes that wait for a site whose majority is away. That site hasn't taken over,
+// because the operator fails over only to a site that is in service.
 func (o *operator) overrideFence(a advice) bool {
 	fenced := o.machinesIn(a.subject)
 	rest := o.machinesBesides(fenced...)
-	onlyAMinorityIsLeft := len(rest) > 0 && 2*len(rest) < o.layout.NodesPerSite
-	if !onlyAMinorityIsLeft || o.machine(a.status.Node).site != a.subject {
+	majorityIsAway := 2*len(rest) < o.layout.NodesPerSite
+	if !majorityIsAway || o.machine(a.status.Node).site != a.subject {
 		return false
 	}
 	_, _ = o.runAt(shuffled(o.whims, fenced), a.command+" --yes") // after a failure, the status advises it again
