@@ -108,8 +108,7 @@ chaos: build
 	bin/bench chaos --transfers 1000000
 
 # A short storm for .ci/run. Each version of the source has its own seed, so a failure can be repeated.
-SOURCE_SEED = $$((0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-6)))
-storm-check: SEED = $(SOURCE_SEED)
+storm-check: SEED = $$((0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-6)))
 storm-check: build
 	bin/bench storm --time 40s --longest 4s --connections 4 --least 1 --auth --tls --seed $(SEED)
 
@@ -132,9 +131,9 @@ simulate:
 	go test ./router/node/internal/simulation -count=1 -run TestLives -v -timeout 0 \
 		-simulate.time $(TIME) -simulate.seed $(SEED) -simulate.logs '$(CURDIR)/bin/simulation'
 
-# A minute of simulation for .ci/run. Each version of the source has its own seeds.
+# A minute of simulation for .ci/run. It always has the same seeds, so that a failure points to the change.
 simulate-check:
-	$(MAKE) --no-print-directory simulate TIME=1m SEED=$(SOURCE_SEED)
+	$(MAKE) --no-print-directory simulate TIME=1m SEED=1
 
 # Restore a cluster's backup after accidents, for 200 seeds. Takes minutes.
 accidents:

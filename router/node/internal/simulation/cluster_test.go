@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/router/api"
@@ -108,8 +109,14 @@ func (l *life) machinesBesides(some ...*machine) []*machine {
 	return filter(l.machinesThatAre(inService), func(m *machine) bool { return !slices.Contains(some, m) })
 }
 
+// machine finds a node's machine. A node whose replacement has taken its name counts as destroyed.
 func (l *life) machine(name string) *machine {
-	return l.machines[slices.IndexFunc(l.machines, func(m *machine) bool { return m.name == name })]
+	own, _, isReplaced := strings.Cut(name, "-lost-")
+	m := l.machines[slices.IndexFunc(l.machines, func(m *machine) bool { return m.name == own })]
+	if isReplaced {
+		return &machine{life: l, name: name, site: m.site, fate: destroyed}
+	}
+	return m
 }
 
 func (l *life) raftAddressesBesides(m *machine) (all []string) {

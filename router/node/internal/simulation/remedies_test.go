@@ -83,8 +83,10 @@ func (o *operator) failOver(a advice) bool {
 // because the operator fails over only to a site that is in service.
 func (o *operator) overrideFence(a advice) bool {
 	fenced := o.machinesIn(a.subject)
-	rest := o.machinesBesides(fenced...)
-	majorityIsAway := 2*len(rest) < o.layout.NodesPerSite
+	// A fenced node counts the nodes that it knows, so a new one makes up for no lost one.
+	known := filter(a.status.Nodes, func(n api.NodeStatus) bool { return o.machine(n.Name).site != a.subject })
+	left := filter(known, func(n api.NodeStatus) bool { return o.machine(n.Name).fate == inService })
+	majorityIsAway := 2*len(left) <= len(known)
 	if !majorityIsAway || o.machine(a.status.Node).site != a.subject {
 		return false
 	}
