@@ -67,7 +67,6 @@ func startWith(ctx context.Context, cfg Config, subjects func(*Node) subject.Lis
 		cfg.Sockets = peer.TCP{}
 	}
 	o := &cfg.Overrides
-	//lint:ignore SA1019 the override is released, so it must keep working
 	o.VoterPatience = cmp.Or(o.VoterPatience, voterPatience)
 	o.NewestFormat = cmp.Or(o.NewestFormat, engine.NewestFormat)
 	if o.CatalogSchema == nil {

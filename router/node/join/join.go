@@ -114,7 +114,6 @@ func (jn *Joiner) setCluster() error {
 // directory is reported at once. It ignores nodes that are silent or have no cluster: they may be
 // starting, waiting for this node, or have lost their data.
 func (jn *Joiner) greet(ctx context.Context) error {
-	//lint:ignore SA1019 the override is released, so it must keep working
 	ctx, cancel := context.WithTimeout(ctx, max(greetWait, jn.Self.Config.Overrides.GreetWait))
 	defer cancel()
 	answers := make(chan error, len(jn.Self.Config.Join))

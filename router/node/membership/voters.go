@@ -108,6 +108,5 @@ func (mem *Membership) catalogMembers(cat *catalog.Catalog, sys *replica.Replica
 
 // isLongAway reports whether a voter has been silent for so long that another node should get its vote.
 func (mem *Membership) isLongAway(id txlog.NodeID) bool {
-	//lint:ignore SA1019 the override is released, so it must keep working
 	return mem.Monitor.AwayFor(id) > mem.Self.Config.Overrides.VoterPatience
 }

@@ -198,7 +198,6 @@ func (rp *Planner) describeUnopened(a *recoverAnswer, group string) (err error) 
 
 // hasMajority reports whether a majority confirms the group's primary in time.
 func (rp *Planner) hasMajority(ctx context.Context, log *txlog.Group) bool {
-	//lint:ignore SA1019 the override is released, so it must keep working
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(rp.Self.Config.Overrides.MajorityWait, timing.MajorityWait))
 	defer cancel()
 	_, err := log.ReadIndex(ctx)

@@ -380,6 +380,5 @@ func (c *Checker) askWait() time.Duration {
 	if c.cfg.Profile == "wan" {
 		return peer.HandshakeTimeout
 	}
-	//lint:ignore SA1019 the override is released, so it must keep working
 	return max(time.Second, c.cfg.Overrides.GreetWait)
 }
