@@ -87,6 +87,9 @@ func (v *View) Receipt(attempt string) (r participant.Receipt, found bool, err e
 	return findReceipt(v.Records(), &v.retention, attempt)
 }
 
+// ReceiptsSince returns the revision from which no receipt has expired.
+func (v *View) ReceiptsSince() uint64 { return v.retention.Earliest() }
+
 // Receipts visits all receipts until visit returns false.
 func (v *View) Receipts(visit func(participant.Receipt) bool) (err error) {
 	scanErr := v.Records().Scan(receiptsPrefix(), receiptsPrefix(), func(_, record []byte) bool {

@@ -119,6 +119,14 @@ func (r *Retention) Roll(next uint64) (dropped []uint32, rolled bool) {
 	return dropped, true
 }
 
+// Earliest returns the revision from which nothing has been dropped.
+func (r *Retention) Earliest() uint64 {
+	if len(r.buckets) == 0 {
+		return 0
+	}
+	return r.buckets[0].first
+}
+
 // BeginAt sets the revision of the first outcome.
 func (r *Retention) BeginAt(revision uint64) {
 	if len(r.buckets) > 0 {

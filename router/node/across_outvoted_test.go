@@ -187,3 +187,24 @@ func abortInAsia(t *testing.T, then func(*outvoting)) {
 	o.repair("asia", "a")
 	o.n3.awaitBalance("asia", "a", 110)
 }
+
+func TestSlowALateSearchForOutvotedPartsSaysSo(t *testing.T) {
+	simulate(t, testALateSearchForOutvotedPartsSaysSo)
+}
+
+func testALateSearchForOutvotedPartsSaysSo(t *testing.T) {
+	o := newOutvoting(t, 3, "part")
+	o.n1.must("PUT", "/v1/groups/us/settings", `{"key_retention": "1m"}`)
+	o.part()
+	o.n1.must("POST", inEU, payment("part", ""))
+	o.outvote()
+	o.n3.must("POST", inUS, `{"id": "oldest", "steps": []}`)
+	for forgotten := false; !forgotten; {
+		<-time.After(time.Second) // only entries move the clock of retention
+		o.n3.must("POST", inUS, emptyTransaction)
+		status, _ := o.n3.as("", "GET", inUS+"/oldest", "")
+		forgotten = status != 200
+	}
+	o.n1.start()
+	o.n3.answerHas("", "/v1/salvage/us", "the group has forgotten the ids of that time")
+}

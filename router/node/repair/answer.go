@@ -34,7 +34,7 @@ func (rp *Repairer) Answer(ctx context.Context, q remote.Question) (any, error) 
 		return rp.unfinished(ctx, q.Group)
 	}
 	if q.Op == OpOutvoted {
-		return nil, rp.answerOutvoted(ctx, q)
+		return rp.answerOutvoted(ctx, q)
 	}
 	var in inquiry
 	if err := json.Unmarshal([]byte(q.Document), &in); err != nil {
@@ -56,7 +56,6 @@ type inquiry struct {
 	// Outvoted means that the group has lost the revisions without a recovery, and has used them again.
 	Outvoted bool `json:"outvoted,omitempty"`
 	// These are as in the type Outvoted. Only the asking node needs them.
-	shared   uint64
 	last     uint64
 	attempts map[string]bool
 }

@@ -70,48 +70,55 @@ func (lost *Outvoted) addCommit(group string, manifest []byte) error {
 	return nil
 }
 
+// Searched is the result of a search for an outvoted copy's parts.
+type Searched struct {
+	// Late means that the group no longer has all receipts of that time, so lost parts may have been left out.
+	Late bool `json:"late"`
+}
+
 // SearchOutvoted lists the lost parts that other groups have committed as missing. It also gives the group back the ids
 // that it has coordinated. It may be repeated.
-func (rp *Repairer) SearchOutvoted(ctx context.Context, group string, lost Outvoted) error {
+func (rp *Repairer) SearchOutvoted(ctx context.Context, group string, lost Outvoted) (Searched, error) {
 	for rest := lost.Attempts; ; {
 		some := min(len(rest), maxAttempts)
 		lost.Attempts, rest = rest[:some], rest[some:]
-		err := rp.askToSearch(ctx, group, lost)
+		searched, err := rp.askToSearch(ctx, group, lost)
 		if err != nil || len(rest) == 0 {
-			return err
+			return searched, err // receipts never come back, so the last answer counts
 		}
 	}
 }
 
-func (rp *Repairer) askToSearch(ctx context.Context, group string, lost Outvoted) error {
+func (rp *Repairer) askToSearch(ctx context.Context, group string, lost Outvoted) (searched Searched, err error) {
 	if rp.Replicas.Serving(group) != nil {
 		return rp.searchOutvoted(ctx, group, lost)
 	}
 	doc, err := json.Marshal(lost)
 	if err != nil {
-		return err
+		return searched, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchWait)
 	defer cancel()
-	return rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpOutvoted, Group: group, Document: string(doc)}, &struct{}{})
+	err = rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpOutvoted, Group: group, Document: string(doc)}, &searched)
+	return searched, err
 }
 
-func (rp *Repairer) answerOutvoted(ctx context.Context, q remote.Question) error {
+func (rp *Repairer) answerOutvoted(ctx context.Context, q remote.Question) (Searched, error) {
 	var lost Outvoted
 	if err := json.Unmarshal([]byte(q.Document), &lost); err != nil {
-		return err
+		return Searched{}, err
 	}
 	return rp.searchOutvoted(ctx, q.Group, lost)
 }
 
-func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvoted) error {
+func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvoted) (Searched, error) {
 	c, err := rp.local(group)
 	if err != nil {
-		return err
+		return Searched{}, err
 	}
 	g, err := readyGroup(rp.Catalog.Current(), c)
 	if err != nil {
-		return err
+		return Searched{}, err
 	}
 	in := inquiry{
 		Group:       across.Identity(g),
@@ -119,14 +126,17 @@ func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvo
 		Kept:        []uint64{lost.After},
 		Until:       map[uint64]uint64{lost.After: lost.Last},
 		Outvoted:    true,
-		shared:      lost.Shared,
 		last:        lost.Last,
 		attempts:    map[string]bool{},
 	}
 	for _, attempt := range lost.Attempts {
 		in.attempts[attempt] = true
 	}
-	return rp.searchEveryGroup(ctx, c, in)
+	if err := rp.searchEveryGroup(ctx, c, in); err != nil {
+		return Searched{}, err
+	}
+	since, err := receiptsSince(c)
+	return Searched{Late: len(lost.Attempts) > 0 && since > lost.Shared+1}, err
 }
 
 // mayBeAbortedElsewhere reports whether the group may have lost its record of a commit, and then have told a third group to abort.

@@ -255,11 +255,25 @@ func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordin
 	if err != nil {
 		return err
 	}
-	loss := lossOf(r, in.lostParts(r, decided))
+	since, err := receiptsSince(c) // after the decide, because a receipt may have expired just before it
+	if err != nil {
+		return err
+	}
+	loss := lossOf(r, in.lostParts(r, decided, since))
 	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
 		_, err = c.Operate(ctx, participant.Report{Losses: []participant.Loss{loss}}.Operation())
 	}
 	return err
+}
+
+// receiptsSince returns the revision from which a group has all its receipts.
+func receiptsSince(c *replica.Replica) (uint64, error) {
+	v, err := c.State.View()
+	if err != nil {
+		return 0, err
+	}
+	defer v.Close()
+	return v.ReceiptsSince(), nil
 }
 
 // lossOf describes some parts of a commit as a loss.
@@ -281,24 +295,28 @@ func partsIn(g coordinator.Group, r *coordinator.Record) []coordinator.Part {
 }
 
 // lostParts returns the group's parts of a commit that it has not applied.
-func (in *inquiry) lostParts(r *coordinator.Record, decided participant.Decided) []coordinator.Part {
+func (in *inquiry) lostParts(r *coordinator.Record, decided participant.Decided, receiptsSince uint64) []coordinator.Part {
 	own := partsIn(in.Group, r)
 	switch decided.Status {
 	case participant.Committed:
 		return own[min(decided.Parts, len(own)):]
 	case participant.Missing:
-		// Parts that survived were applied by an earlier decide, whose receipt has expired.
-		if in.Outvoted {
-			survived := func(p coordinator.Part) bool { return p.PreparedAt <= in.shared }
-			if slices.ContainsFunc(own, survived) {
-				return nil
-			}
-			return own
-		}
-		return own[max(0, slices.IndexFunc(own, in.mayLackPart)):]
+		return in.partsWithoutReceipt(own, receiptsSince)
 	default:
 		return own
 	}
+}
+
+// partsWithoutReceipt returns the lost ones among the parts of an attempt of which the group knows nothing.
+func (in *inquiry) partsWithoutReceipt(own []coordinator.Part, receiptsSince uint64) []coordinator.Part {
+	mayHaveExpired := func(p coordinator.Part) bool { return p.PreparedAt < receiptsSince }
+	switch {
+	case !slices.ContainsFunc(own, mayHaveExpired):
+		return own // any decide would have left a receipt
+	case in.Outvoted:
+		return nil // the group has used these revisions too, perhaps for these very parts
+	}
+	return own[max(0, slices.IndexFunc(own, in.mayLackPart)):]
 }
 
 // mayWrite is also true if the document doesn't fit the schema, whose last change may be lost too.

@@ -23,7 +23,7 @@ func TestAnAppliedPartIsNotLost(t *testing.T) {
 		{Status: participant.Aborted, Parts: 1}:   {10, 11},
 	} {
 		var lost []uint64
-		for _, p := range in.lostParts(r, decided) {
+		for _, p := range in.lostParts(r, decided, 11) {
 			lost = append(lost, p.PreparedAt)
 		}
 		if !slices.Equal(lost, want) {
@@ -60,14 +60,27 @@ func TestASearchIsPinnedBeforeItAsks(t *testing.T) {
 	}
 }
 
-// The group has kept a prepare, and has applied it after the histories parted. Its receipt may have expired since.
-func TestAnOutvotedDecideIsNoLostPart(t *testing.T) {
+// An outvoted copy also names parts that its group has applied: one whose prepare they share, or one that it has got from the group.
+func TestAnExpiredReceiptProvesNoOutvotedPartLost(t *testing.T) {
 	us := coordinator.Group{Name: "us", Shard: 3}
-	in := inquiry{Group: us, Kept: []uint64{8}, Outvoted: true, shared: 10}
-	for preparedAt, want := range map[uint64]int{9: 0, 10: 0, 11: 1} {
+	in := inquiry{Group: us, Kept: []uint64{8}, Outvoted: true}
+	const receiptsSince = 14
+	for preparedAt, want := range map[uint64]int{9: 0, 13: 0, 14: 1} {
 		r := &coordinator.Record{Parts: []coordinator.Part{{Group: us, PreparedAt: preparedAt}}}
-		if lost := in.lostParts(r, participant.Decided{Status: participant.Missing}); len(lost) != want {
+		if lost := in.lostParts(r, participant.Decided{Status: participant.Missing}, receiptsSince); len(lost) != want {
 			t.Errorf("of a part with the revision %d, lost are %v, want %d", preparedAt, lost, want)
+		}
+	}
+}
+
+// A copy with both parts was outvoted, and a recovery has then kept the revision 12. If the two searches listed
+// different parts, they would be two losses, and the second part would be applied twice.
+func TestARecoveryListsAllPartsThatWereOutvoted(t *testing.T) {
+	us := coordinator.Group{Name: "us", Shard: 3}
+	r := &coordinator.Record{Parts: []coordinator.Part{{Group: us, PreparedAt: 11}, {Group: us, PreparedAt: 13}}}
+	for _, in := range []inquiry{{Group: us, Kept: []uint64{10}, Outvoted: true}, {Group: us, Kept: []uint64{12}}} {
+		if lost := in.lostParts(r, participant.Decided{Status: participant.Missing}, 1); len(lost) != 2 {
+			t.Errorf("%+v finds only %v", in, lost)
 		}
 	}
 }

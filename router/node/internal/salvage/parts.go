@@ -31,6 +31,8 @@ const (
 	unsearchedNote = "the search for its parts of transactions across groups has not ended, so lockstep group repair may not list all yet"
 	unknownNote    = "its history can't be compared with the group's, so lockstep group repair doesn't list its parts of " +
 		"transactions across groups: compare the other groups with a fork"
+	lateNote = "the group has forgotten the ids of that time, so lockstep group repair lists its parts of transactions across groups " +
+		"only if an earlier search has found them: compare the other groups with a fork"
 )
 
 // partSearch is the state of that search for one copy.
@@ -40,6 +42,8 @@ type partSearch struct {
 	doneIn atomic.Uint64
 	// isUnknown means that the timelines don't tell where the histories part.
 	isUnknown atomic.Bool
+	// isLate means that the group's receipts no longer reach back to there.
+	isLate atomic.Bool
 	// failure is nil unless the last search has failed.
 	failure atomic.Pointer[searchFailure]
 }
@@ -123,7 +127,9 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	if err != nil || !knowsParts {
 		return err
 	}
-	return s.Repairer.SearchOutvoted(ctx, g.Name, lost)
+	searched, err := s.Repairer.SearchOutvoted(ctx, g.Name, lost)
+	h.search.isLate.Store(searched.Late)
+	return err
 }
 
 // awaitSearch gives the search a moment. Most end at once, because the histories don't part.
@@ -167,6 +173,8 @@ func (s *Salvager) addSearchNote(page *api.Salvage, h *heldCopy) {
 		addNote(page, unsearchedNote)
 	case h.Differed && h.search.isUnknown.Load():
 		addNote(page, unknownNote)
+	case h.search.isLate.Load():
+		addNote(page, lateNote)
 	}
 }
 
