@@ -327,15 +327,26 @@ func TestSlowAFormerCopyThatHaltsIsKept(t *testing.T) { simulate(t, testAFormerC
 
 func testAFormerCopyThatHaltsIsKept(t *testing.T) {
 	a := newAbsence(t, engine.FormatUpkeep, uncompacted)
+	a.haltWithin(func() {
+		a.write(a.n1, "logged", 3)
+		a.n1.hasAccount("logged2")
+		a.n1.stop()
+	})
+	a.removeCopies()
+	a.n1.start()
+	a.n3.awaitAside("bank on n1")
+}
+
+// haltWithin leaves the bank's entries of a period only in n1's log, and gives n1 a program that can't execute them.
+// The period must end with n1 stopped.
+func (a *absence) haltWithin(period func()) {
 	n1, state := a.n1, a.n1.CopyFolder("bank")
 	n1.stop()
 	flushed := filepath.Join(n1.copyOfFolder(), "groups", filepath.Base(state))
 	n1.start()
-	a.write(n1, "logged", 3)
-	n1.hasAccount("logged2")
-	n1.stop()
+	period()
 	if err := errors.Join(os.RemoveAll(state), os.CopyFS(state, os.DirFS(flushed))); err != nil {
-		t.Fatal(err)
+		a.t.Fatal(err)
 	}
 	n1.cfg.Overrides.Trace = func(name string) func(*program.Trace) {
 		return func(*program.Trace) {
@@ -344,9 +355,27 @@ func testAFormerCopyThatHaltsIsKept(t *testing.T) {
 			}
 		}
 	}
-	a.removeCopies()
+}
+
+func TestSlowAnOutvotedCopyThatHaltsLosesNothing(t *testing.T) {
+	simulate(t, testAnOutvotedCopyThatHaltsLosesNothing)
+}
+
+func testAnOutvotedCopyThatHaltsLosesNothing(t *testing.T) {
+	a := newAbsence(t, engine.FormatUpkeep, uncompacted)
+	n1, n3 := a.n1, a.n3
+	a.haltWithin(func() { a.outvote(1) })
+	n1.remove("runs.json") // or else it would stop n2 as an old copy
 	n1.start()
-	a.n3.awaitAside("bank on n1")
+	n3.awaitAside("bank on n1")
+	n3.answerHas("", "/v1/salvage/bank", "upgrade the node before you discard it")
+	<-time.After(time.Minute) // for the node to delete whatever it takes for needless
+
+	n1.stop()
+	n1.cfg.Overrides.Trace = nil
+	n1.start()
+	n3.equalCopies(3)
+	n3.answerHas("", "/v1/salvage/bank", "open-lost")
 }
 
 // An operator may wipe the disk once a removal is done.

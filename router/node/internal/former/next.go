@@ -50,6 +50,7 @@ import (
 //
 // A deleted group's copy goes unread, unless it is listed (GroupDeleted). A log goes before its state: when that state
 // has executed it (LogApplied), or when the state is quarantined and a successor has got entries (LogOfGroup).
+// An outvoted state takes the rest of its log before it is quarantined. It stores the entries that it can't execute.
 //
 // # What is decided elsewhere
 //
@@ -65,8 +66,6 @@ import (
 //  4. Early formats: before format 8, a primary's silence counts as agreement, because an earlier release never answers.
 //  5. Bare logs: a log whose state is gone is deleted unread, unless it is that of a listed copy.
 //  6. Later losses: a group's word holds when it is given. If the group loses entries later, the copy may be gone.
-//  7. Halted states: an outvoted copy's log goes although this program couldn't execute all of it. The rest can have been
-//     acknowledged only by another build, or after an operator's skip.
 
 // Rule is a reason to delete something. Every step that removes data names one.
 type Rule string

@@ -86,6 +86,10 @@ func listLost(part *partition.Partition, kept uint64, spec api.SalvageSpec, grou
 	}
 	defer v.Close()
 	pos := v.Position()
+	if f := part.Fault(); f != nil {
+		addNote(page, "this program can't execute entry %d, so the list and a fork end before it; the copy keeps that entry "+
+			"and all later ones, so upgrade the node before you discard it", f.Index)
+	}
 	if pos.Schema > kept {
 		addNote(page, "the schema was changed, last at revision %d; a fork has that schema", pos.Schema)
 	}
