@@ -57,9 +57,47 @@ func testASalvagedGroupStaysReservedForAdmins(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(n.cfg.Data, datadir.GroupsDir, system.ID)); err != nil {
 		t.Fatal(err)
 	}
-	_, file = n.salvageFromFolder("secrets")
-	begin, _, err := recording.Peek(bytes.NewReader(file))
-	if err != nil || !strings.Contains(begin.Settings, "lockstep_access") {
-		t.Errorf("without a catalog, the recording of its rows has the settings %q (%v)", begin.Settings, err)
+	for _, group := range []string{"secrets", "labelled"} {
+		_, file = n.salvageFromFolder(group)
+		begin, _, err := recording.Peek(bytes.NewReader(file))
+		if err != nil || !strings.Contains(begin.Settings, "lockstep_access") {
+			t.Errorf("without a catalog, the recording of %s has the settings %q (%v)", group, begin.Settings, err)
+		}
+	}
+}
+
+func TestSlowTheForkOfADeletedGroupStaysReserved(t *testing.T) {
+	simulate(t, testTheForkOfADeletedGroupStaysReserved)
+}
+
+func testTheForkOfADeletedGroupStaysReserved(t *testing.T) {
+	nodes := cluster(t, 3, 0)
+	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n2", "n3"], "labels": {"lockstep_access": "admins"}}`)
+	n2.must("PUT", "/v1/groups/bank/schema", `{"topics": {"jobs": {}}}`)
+	n2.stop()
+	snapshot := n2.copyOfFolder()
+	n2.start()
+	n3.takeOver("bank")
+	n3.must("POST", transactions, emptyTransaction)
+	n3.stop()
+	n2.stop()
+	n2.cfg.Data = snapshot
+	n1.stop()
+	n1.remove("runs.json") // or else it would stop n2 as an old copy
+	n3.remove("runs.json")
+	each([]*member{n1, n2}, (*member).start)
+	n2.awaitReady()
+	n2.rebuild("bank")
+	n3.start()
+	n1.awaitAside("bank on n3")
+
+	n1.must("DELETE", "/v1/groups/bank", "")
+	n3.stop() // so that only its folder remembers
+	n3.start()
+	n1.awaitAside("bank on n3")
+	n1.salvage("POST", "bank?as=found")
+	if fork, _ := n3.Catalog().Group("found"); !callers.IsReserved(fork.Labels) {
+		t.Errorf("the fork has the labels %v", fork.Labels)
 	}
 }

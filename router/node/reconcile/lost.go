@@ -35,6 +35,8 @@ type LostCopy struct {
 	// witness or a dropped copy.
 	Dir     string `json:"-"`
 	Replica uint64 `json:"-"`
+	// Reserved means that its group is or was open only to the cluster's admins.
+	Reserved bool `json:"-"`
 	// Earlier is the shard's previous replica, if that is set aside too. It has more if this one never caught up.
 	Earlier *LostCopy `json:"-"`
 }
@@ -121,6 +123,7 @@ func mayStayInUse(cat *catalog.Catalog, c former.Copy) bool {
 // locate returns a listed copy with its folders.
 func (rc *Reconciler) locate(ledger former.Ledger, c former.Copy, aside []datadir.ReplicaID) LostCopy {
 	l := lostCopyOf(c)
+	l.Reserved = ledger.Reserves(c.Of.Shard)
 	if c.State == former.Dropping {
 		return l
 	}

@@ -22,6 +22,7 @@ type file struct {
 	Singles  []Row             `json:"singles,omitempty"`
 	Outvoted datadir.ReplicaID `json:"outvoted,omitzero"`
 	Doubts   []doubtRow        `json:"doubts,omitempty"`
+	Reserved []uint64          `json:"reserved,omitempty"`
 }
 
 type doubtRow struct {
@@ -87,7 +88,7 @@ func (r Row) cause() Cause {
 func (l Ledger) MarshalJSON() ([]byte, error) {
 	f := file{
 		Era: l.Version.Era, Catalog: l.Version.Catalog, Revision: l.Version.Revision,
-		Groups: l.Groups, Data: l.Data, Outvoted: l.OutvotedCatalog,
+		Groups: l.Groups, Data: l.Data, Outvoted: l.OutvotedCatalog, Reserved: l.Reserved,
 	}
 	for _, c := range l.Copies {
 		switch {
@@ -112,7 +113,7 @@ func (l *Ledger) UnmarshalJSON(raw []byte) error {
 	}
 	*l = Ledger{
 		Version: Version{Era: f.Era, Catalog: f.Catalog, Revision: f.Revision},
-		Groups:  f.Groups, Data: f.Data, OutvotedCatalog: f.Outvoted,
+		Groups:  f.Groups, Data: f.Data, OutvotedCatalog: f.Outvoted, Reserved: f.Reserved,
 	}
 	for _, row := range slices.Concat(f.Lost, f.Singles) {
 		l.Copies = append(l.Copies, row.Copy())

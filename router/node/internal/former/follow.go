@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 )
@@ -59,13 +60,15 @@ func (l Ledger) Follow(n News) (Ledger, Change) {
 	for _, shard := range t.shards() {
 		t.listShard(shard)
 	}
+	t.noteReserved()
 
 	sameReplicas := maps.Equal(t.next.Groups, l.Groups) && maps.Equal(t.next.Data, l.Data)
 	sameCopies := len(t.next.Copies) == len(l.Copies) // a catalog that advances only adds entries
+	sameReserved := slices.Equal(t.next.Reserved, l.Reserved)
 	switch {
 	case t.wentBack:
 		return t.next, WentBack
-	case sameReplicas && sameCopies && version.Catalog == l.Version.Catalog:
+	case sameReplicas && sameCopies && sameReserved && version.Catalog == l.Version.Catalog:
 		return l, Unchanged
 	}
 	return t.next, Advanced
@@ -105,6 +108,21 @@ func (t *transition) noteReplicas() {
 		t.next.Groups[g.Shard] = g.Name
 		if own.Kind != catalog.KindWitness {
 			t.next.Data[g.Shard] = own.ID
+		}
+	}
+}
+
+func (t *transition) noteReserved() {
+	shards := slices.AppendSeq(t.shards(), maps.Keys(t.next.Groups))
+	for _, c := range t.next.Copies {
+		shards = append(shards, c.Of.Shard)
+	}
+	slices.Sort(shards)
+	t.next.Reserved = nil
+	for _, shard := range slices.Compact(shards) {
+		g, _ := t.Catalog.Continuing(shard)
+		if t.old.Reserves(shard) || callers.IsReserved(g.Labels) {
+			t.next.Reserved = append(t.next.Reserved, shard)
 		}
 	}
 }

@@ -115,6 +115,9 @@ type Ledger struct {
 	Groups map[uint64]string
 	// Data has the ids of those replicas by shard, except for witnesses.
 	Data map[uint64]uint64
+	// Reserved has the shards of groups that are open only to the cluster's admins, in order. A shard stays while the node
+	// has any of its data, because no state has its group's labels, and listed data outlives its group.
+	Reserved []uint64
 	// Copies has the former copies. A replica may have an entry of its own besides that of its shard.
 	Copies []Copy
 	// OutvotedCatalog is a replica of the catalog that has committed what the leader lacks. Follow makes it a Lost copy
@@ -179,6 +182,9 @@ func (l Ledger) Listed(id string) (Copy, bool) {
 func (l Ledger) SpareOf(shard uint64) (Copy, bool) {
 	return l.find(func(c Copy) bool { return c.State == Spare && c.Of.Shard == shard })
 }
+
+// Reserves reports whether a shard is among the Reserved ones.
+func (l Ledger) Reserves(shard uint64) bool { return slices.Contains(l.Reserved, shard) }
 
 // Doubts reports whether a replica is Doubted.
 func (l Ledger) Doubts(r datadir.ReplicaID) bool {

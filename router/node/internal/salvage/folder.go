@@ -39,6 +39,8 @@ type folderCopy struct {
 	dir   string
 	// quarantined means that it has diverged. The rest of its log is then the group's, and is not applied.
 	quarantined bool
+	// reserved means that the ledger knows its group as one for the cluster's admins.
+	reserved bool
 }
 
 func (c folderCopy) id() string {
@@ -105,7 +107,7 @@ func (f *Folder) Salvage(ctx context.Context, spec api.SalvageSpec, out io.Write
 	}
 	from := origin{group: c.group, node: f.dir.Identity.Name, taken: time.Now()}
 	if out != nil {
-		from.reserved = f.isReserved(ctx, c.group)
+		from.reserved = c.reserved || f.isReserved(ctx, c.group)
 	}
 	err = f.scratch.read(ctx, c, func(part *partition.Partition, found condition) error {
 		page.From = f.describe(c, found)
@@ -167,10 +169,11 @@ func (f *Folder) describe(c folderCopy, found condition) api.SetAside {
 
 // findCopies returns the states that are in place, set aside or quarantined.
 func findCopies(dir *datadir.Dir) (found []folderCopy, err error) {
-	names, err := groupNames(dir)
-	if err != nil {
-		return nil, err
+	var ledger former.Ledger
+	if err := dir.ReadJSON("shards.json", &ledger); err != nil {
+		return nil, fmt.Errorf("%w: move that file away, and the groups are listed by their numbers", err)
 	}
+	names := groupNames(ledger)
 	inPlace, err := dir.Replicas()
 	if err != nil {
 		return nil, err
@@ -180,7 +183,7 @@ func findCopies(dir *datadir.Dir) (found []folderCopy, err error) {
 		return nil, err
 	}
 	for _, r := range inPlace {
-		c := folderCopy{ReplicaID: r, group: names.of(r.Shard)}
+		c := folderCopy{ReplicaID: r, group: names.of(r.Shard), reserved: ledger.Reserves(r.Shard)}
 		c.dir = filepath.Join(dir.Path, datadir.GroupsDir, c.id())
 		if hasFiles(dir.QuarantineDir(r)) {
 			c.dir = dir.QuarantineDir(r)
@@ -192,7 +195,7 @@ func findCopies(dir *datadir.Dir) (found []folderCopy, err error) {
 	}
 	for shard, replicas := range aside {
 		for _, r := range replicas {
-			c := folderCopy{ReplicaID: r, group: names.of(shard)}
+			c := folderCopy{ReplicaID: r, group: names.of(shard), reserved: ledger.Reserves(shard)}
 			c.dir = filepath.Join(dir.Path, datadir.AsideDir, c.id())
 			found = append(found, c) // if its state is empty, its log may still have everything
 		}
@@ -224,15 +227,11 @@ func (names shardNames) of(shard uint64) string {
 }
 
 // groupNames reads the names from a node's ledger.
-func groupNames(dir *datadir.Dir) (shardNames, error) {
-	var ledger former.Ledger
-	if err := dir.ReadJSON("shards.json", &ledger); err != nil {
-		return nil, fmt.Errorf("%w: move that file away, and the groups are listed by their numbers", err)
-	}
+func groupNames(ledger former.Ledger) shardNames {
 	names := shardNames{}
 	for _, c := range ledger.In(former.Lost, former.Dropping, former.Spare) {
 		names[c.Of.Shard] = c.Group
 	}
 	maps.Copy(names, ledger.Groups)
-	return names, nil
+	return names
 }
