@@ -53,6 +53,7 @@ var histories = []history{
 	{"users", makeUsers},
 	{"conditions", makeConditions},
 	{"tenants", makeTenants},
+	{"losses", makeLosses},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

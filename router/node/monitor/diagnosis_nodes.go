@@ -218,7 +218,8 @@ func unresponsiveAdvice(name string, s *api.ClusterStatus) string {
 	if !hasReplicas {
 		lost = "only if it won't come back: lockstep node remove " + name
 	}
-	start := "start it if it isn't running, and it catches up by itself; if it is running, its address may have changed: restart it with --join and another node's raft address; "
+	start := "start it if it isn't running, and it catches up by itself; " +
+		"if it is running, its address may have changed: restart it with --join and another node's raft address; "
 	if slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Certificate != nil }) {
 		start += "look for an expired or rejected certificate in its log; "
 	}
