@@ -112,6 +112,12 @@ func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
 	return errors.Join(err, scanErr)
 }
 
+// WasReported reports whether a loss with this revision is listed, or was before its repair.
+func (v *View) WasReported(revision uint64) (bool, error) {
+	mark, err := v.Records().Get(reportedKey(revision))
+	return mark != nil, err
+}
+
 // Searched returns the incarnation before which all losses have been reported.
 func (v *View) Searched() (uint64, error) {
 	raw, err := v.Records().Get(searchedKey())

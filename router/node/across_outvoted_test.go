@@ -59,6 +59,9 @@ func (o *outvoting) repair(group string, want ...string) {
 	path := "/v1/groups/" + group + "/repair"
 	o.n3.answerHas("", "/v1/status", "lockstep group repair "+group+"@")
 	o.n3.awaitAside("us on n1")
+	if page := o.n3.must("GET", "/v1/salvage/us", ""); strings.Contains(page, lateSearch) {
+		o.t.Errorf("the search was in time, but the page is %s", page)
+	}
 	awaits(o.t, "the copy is discarded", func() bool {
 		status, _ := o.n3.as("", "DELETE", "/v1/salvage/us", "")
 		return status == 200
@@ -150,20 +153,29 @@ func (m *member) recordCommit(group, id string) {
 
 // The coordinator us has lost its commit, so it tells asia to abort what eu has applied.
 func TestSlowAnOutvotedCoordinatorAbortsNoPartUnnoticed(t *testing.T) {
-	simulateCase(t, "it goes on", func(t *testing.T) { abortInAsia(t, func(o *outvoting) { o.n1.start() }) })
-	simulateCase(t, "it is recovered", func(t *testing.T) {
-		abortInAsia(t, func(o *outvoting) {
-			o.n2.crash()
-			o.n3.answerHas("", "/v1/groups/system/recover", `"token"`)
-			o.n3.rebuild("system")
-			o.n3.answerHas("", "/v1/groups/us/recover", `"token"`)
-			o.n3.rebuild("us")
+	for name, then := range map[string]func(*outvoting){
+		"it goes on":      func(*outvoting) {},
+		"it is recovered": (*outvoting).recoverFromN3,
+	} {
+		simulateCase(t, name, func(t *testing.T) {
+			o := abortInAsia(t)
+			then(o)
 			o.n1.start()
+			o.repair("asia", "a")
+			o.n3.awaitBalance("asia", "a", 110)
 		})
-	})
+	}
 }
 
-func abortInAsia(t *testing.T, then func(*outvoting)) {
+func (o *outvoting) recoverFromN3() {
+	o.n2.crash()
+	o.n3.answerHas("", "/v1/groups/system/recover", `"token"`)
+	o.n3.rebuild("system")
+	o.n3.answerHas("", "/v1/groups/us/recover", `"token"`)
+	o.n3.rebuild("us")
+}
+
+func abortInAsia(t *testing.T) *outvoting {
 	o := newOutvoting(t, 4, "a")
 	n4 := o.nodes[3]
 	o.n1.createBank("asia", `"n4"`, "a")
@@ -182,29 +194,53 @@ func abortInAsia(t *testing.T, then func(*outvoting)) {
 		status, _ := n4.as("", "POST", "/v1/groups/asia/transactions", `{"steps": [{"get": {"table": "accounts", "key": ["'a'"], "as": "a"}}]}`)
 		return status == 200
 	})
-	then(o)
-
-	o.repair("asia", "a")
-	o.n3.awaitBalance("asia", "a", 110)
+	return o
 }
 
 func TestSlowALateSearchForOutvotedPartsSaysSo(t *testing.T) {
-	simulate(t, testALateSearchForOutvotedPartsSaysSo)
+	for _, forgetful := range []string{"us", "eu"} {
+		simulateCase(t, forgetful+" has forgotten", func(t *testing.T) {
+			o := newOutvoting(t, 3, "part")
+			o.n1.must("PUT", "/v1/groups/"+forgetful+"/settings", `{"key_retention": "1m"}`)
+			o.part()
+			o.n1.must("POST", inEU, payment("part", ""))
+			if forgetful == "eu" { // it is only on n1
+				o.n1.forgetIDs("eu")
+			}
+			o.outvote()
+			if forgetful == "us" {
+				o.n3.forgetIDs("us")
+			}
+			o.n1.start()
+			o.n3.answerHas("", "/v1/salvage/us", lateSearch)
+			if list := o.n3.must("GET", "/v1/groups/us/repair", ""); strings.Contains(list, `"part"`) {
+				t.Errorf("nothing proves this part lost: %s", list)
+			}
+		})
+	}
 }
 
-func testALateSearchForOutvotedPartsSaysSo(t *testing.T) {
-	o := newOutvoting(t, 3, "part")
-	o.n1.must("PUT", "/v1/groups/us/settings", `{"key_retention": "1m"}`)
-	o.part()
-	o.n1.must("POST", inEU, payment("part", ""))
-	o.outvote()
-	o.n3.must("POST", inUS, `{"id": "oldest", "steps": []}`)
-	for forgotten := false; !forgotten; {
+const lateSearch = "the groups don't remember all its transactions across groups"
+
+// forgetIDs writes to a group until it has dropped all its present outcomes.
+func (m *member) forgetIDs(group string) {
+	path := "/v1/groups/" + group + "/transactions"
+	m.must("POST", path, `{"id": "oldest", "steps": []}`)
+	for status := 200; status == 200; status, _ = m.as("", "GET", path+"/oldest", "") {
 		<-time.After(time.Second) // only entries move the clock of retention
-		o.n3.must("POST", inUS, emptyTransaction)
-		status, _ := o.n3.as("", "GET", inUS+"/oldest", "")
-		forgotten = status != 200
+		m.must("POST", path, emptyTransaction)
 	}
+}
+
+// Only the recovery's own search can find the part then.
+func TestSlowARecoveryFindsAPartThatWasAbortedByMistake(t *testing.T) {
+	simulate(t, testARecoveryFindsAPartThatWasAbortedByMistake)
+}
+
+func testARecoveryFindsAPartThatWasAbortedByMistake(t *testing.T) {
+	o := abortInAsia(t)
+	o.recoverFromN3()
+	node.Halt(&o.n1.cfg, func(step string) bool { return strings.HasPrefix(step, "set aside") }) // so nobody reads its copy
 	o.n1.start()
-	o.n3.answerHas("", "/v1/salvage/us", "the group has forgotten the ids of that time")
+	o.n3.answerHas("", "/v1/groups/asia/repair", `"id":"a"`)
 }

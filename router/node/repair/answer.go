@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"sync"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
@@ -58,6 +59,8 @@ type inquiry struct {
 	// These are as in the type Outvoted. Only the asking node needs them.
 	last     uint64
 	attempts map[string]bool
+	// heard has the attempts whose manifests have come, if Outvoted is set.
+	heard *sync.Map
 }
 
 // page is a part of the answer to an inquiry.

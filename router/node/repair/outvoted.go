@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
@@ -29,11 +30,13 @@ type Outvoted struct {
 	After    uint64   `json:"after"`
 	Last     uint64   `json:"last"`
 	Attempts []string `json:"attempts"`
+	// joint has those among them that have committed together with another group. Only the reading node needs them.
+	joint map[string]bool
 }
 
 // ReadOutvoted reads a copy whose group has its history only up to the revision shared.
 func ReadOutvoted(v *partition.View, group string, shared uint64) (Outvoted, error) {
-	lost := Outvoted{Shared: shared, After: shared, Last: v.Position().Revision}
+	lost := Outvoted{Shared: shared, After: shared, Last: v.Position().Revision, joint: map[string]bool{}}
 	prepared, err := v.Prepared()
 	if err != nil {
 		return lost, err
@@ -62,6 +65,7 @@ func (lost *Outvoted) addCommit(group string, manifest []byte) error {
 		return err
 	}
 	lost.Attempts = append(lost.Attempts, r.Attempt)
+	lost.joint[r.Attempt] = slices.ContainsFunc(r.Parts, func(p coordinator.Part) bool { return p.Group.Name != group })
 	for _, p := range r.Parts {
 		if p.Group.Name == group && p.PreparedAt > 0 {
 			lost.After = min(lost.After, p.PreparedAt-1)
@@ -70,55 +74,59 @@ func (lost *Outvoted) addCommit(group string, manifest []byte) error {
 	return nil
 }
 
-// Searched is the result of a search for an outvoted copy's parts.
-type Searched struct {
-	// Late means that the group no longer has all receipts of that time, so lost parts may have been left out.
-	Late bool `json:"late"`
+// searched is the result of one question about an outvoted copy's parts.
+type searched struct {
+	// Expired means that the group no longer has all its receipts of that time.
+	Expired bool `json:"expired"`
+	// Unheard has the attempts of which no group has a manifest.
+	Unheard []string `json:"unheard"`
 }
 
 // SearchOutvoted lists the lost parts that other groups have committed as missing. It also gives the group back the ids
-// that it has coordinated. It may be repeated.
-func (rp *Repairer) SearchOutvoted(ctx context.Context, group string, lost Outvoted) (Searched, error) {
+// that it has coordinated. It may be repeated. late means that parts may be left out, because receipts are gone.
+func (rp *Repairer) SearchOutvoted(ctx context.Context, group string, lost Outvoted) (late bool, err error) {
+	isJoint := func(attempt string) bool { return lost.joint[attempt] }
 	for rest := lost.Attempts; ; {
 		some := min(len(rest), maxAttempts)
 		lost.Attempts, rest = rest[:some], rest[some:]
-		searched, err := rp.askToSearch(ctx, group, lost)
+		result, err := rp.askToSearch(ctx, group, lost)
+		late = late || result.Expired || slices.ContainsFunc(result.Unheard, isJoint)
 		if err != nil || len(rest) == 0 {
-			return searched, err // receipts never come back, so the last answer counts
+			return late, err
 		}
 	}
 }
 
-func (rp *Repairer) askToSearch(ctx context.Context, group string, lost Outvoted) (searched Searched, err error) {
+func (rp *Repairer) askToSearch(ctx context.Context, group string, lost Outvoted) (result searched, err error) {
 	if rp.Replicas.Serving(group) != nil {
 		return rp.searchOutvoted(ctx, group, lost)
 	}
 	doc, err := json.Marshal(lost)
 	if err != nil {
-		return searched, err
+		return result, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchWait)
 	defer cancel()
-	err = rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpOutvoted, Group: group, Document: string(doc)}, &searched)
-	return searched, err
+	err = rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpOutvoted, Group: group, Document: string(doc)}, &result)
+	return result, err
 }
 
-func (rp *Repairer) answerOutvoted(ctx context.Context, q remote.Question) (Searched, error) {
+func (rp *Repairer) answerOutvoted(ctx context.Context, q remote.Question) (searched, error) {
 	var lost Outvoted
 	if err := json.Unmarshal([]byte(q.Document), &lost); err != nil {
-		return Searched{}, err
+		return searched{}, err
 	}
 	return rp.searchOutvoted(ctx, q.Group, lost)
 }
 
-func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvoted) (Searched, error) {
+func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvoted) (searched, error) {
 	c, err := rp.local(group)
 	if err != nil {
-		return Searched{}, err
+		return searched{}, err
 	}
 	g, err := readyGroup(rp.Catalog.Current(), c)
 	if err != nil {
-		return Searched{}, err
+		return searched{}, err
 	}
 	in := inquiry{
 		Group:       across.Identity(g),
@@ -128,25 +136,38 @@ func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvo
 		Outvoted:    true,
 		last:        lost.Last,
 		attempts:    map[string]bool{},
+		heard:       new(sync.Map),
 	}
 	for _, attempt := range lost.Attempts {
 		in.attempts[attempt] = true
 	}
 	if err := rp.searchEveryGroup(ctx, c, in); err != nil {
-		return Searched{}, err
+		return searched{}, err
 	}
-	since, err := receiptsSince(c)
-	return Searched{Late: len(lost.Attempts) > 0 && since > lost.Shared+1}, err
+	v, err := c.State.View()
+	if err != nil {
+		return searched{}, err
+	}
+	defer v.Close()
+	result := searched{Expired: len(lost.Attempts) > 0 && v.ReceiptsSince() > lost.Shared+1}
+	for _, attempt := range lost.Attempts {
+		if _, isHeard := in.heard.Load(attempt); !isHeard {
+			result.Unheard = append(result.Unheard, attempt)
+		}
+	}
+	return result, nil
 }
 
 // mayBeAbortedElsewhere reports whether the group may have lost its record of a commit, and then have told a third group to abort.
 // A recovered group asks the others first, so only an outvoted copy causes that.
 func (in *inquiry) mayBeAbortedElsewhere(r *coordinator.Record) bool {
-	if !in.Outvoted || !in.mayLackRecord(r) {
-		return false
-	}
+	return in.Outvoted && in.mayLackRecord(r) && hasThirdGroup(r) && r.Revision <= in.last
+}
+
+// hasThirdGroup reports whether a commit has two groups besides its coordinator. Only then can one of them commit and another abort.
+func hasThirdGroup(r *coordinator.Record) bool {
 	others := slices.DeleteFunc(r.Groups(), func(g coordinator.Group) bool { return g == r.Coordinator })
-	return len(others) > 1 && r.Revision <= in.last
+	return len(others) > 1
 }
 
 // reportAborted lists a commit's parts as missing in the other groups that have aborted them. Their coordinator told

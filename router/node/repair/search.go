@@ -229,6 +229,9 @@ func (in *inquiry) read(v *partition.View, manifest []byte) (r *coordinator.Reco
 
 // take restores what it can of a commit, and lists the rest as missing.
 func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r *coordinator.Record, forgotten bool) error {
+	if in.Outvoted {
+		in.heard.Store(r.Attempt, true)
+	}
 	if in.mayLackParts(r) {
 		if err := reportLoss(ctx, c, in, r); err != nil {
 			return err
@@ -242,7 +245,14 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 	if !forgotten {
 		return nil
 	}
-	return rp.Adopt(ctx, r, in.Incarnation)
+	if err := rp.Adopt(ctx, r, in.Incarnation); err != nil {
+		return err
+	}
+	if in.Outvoted || !hasThirdGroup(r) {
+		return nil
+	}
+	// A copy may have been outvoted before the recovery, and may never return. This adds no wait, because all groups have just answered.
+	return rp.reportAborted(ctx, r)
 }
 
 // reportLoss repeats the decide, whose answer says how many of the group's parts have survived.
@@ -255,25 +265,41 @@ func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordin
 	if err != nil {
 		return err
 	}
-	since, err := receiptsSince(c) // after the decide, because a receipt may have expired just before it
+	v, err := c.State.View() // after the decide, because a receipt may have expired just before it
 	if err != nil {
 		return err
 	}
-	loss := lossOf(r, in.lostParts(r, decided, since))
+	lost, err := in.unlistedParts(v, r, decided)
+	v.Close()
+	if err != nil {
+		return err
+	}
+	loss := lossOf(r, lost)
 	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
 		_, err = c.Operate(ctx, participant.Report{Losses: []participant.Loss{loss}}.Operation())
 	}
 	return err
 }
 
-// receiptsSince returns the revision from which a group has all its receipts.
-func receiptsSince(c *replica.Replica) (uint64, error) {
-	v, err := c.State.View()
-	if err != nil {
-		return 0, err
+// groupMemory is implemented by partition.View.
+type groupMemory interface {
+	ReceiptsSince() uint64
+	WasReported(revision uint64) (bool, error)
+}
+
+// unlistedParts is lostParts, unless a search with more receipts has listed these parts together with an earlier one.
+func (in *inquiry) unlistedParts(group groupMemory, r *coordinator.Record, decided participant.Decided) ([]coordinator.Part, error) {
+	own := partsIn(in.Group, r)
+	lost := in.lostParts(r, decided, group.ReceiptsSince())
+	isGuess := decided.Status == participant.Missing && len(lost) > 0 && len(lost) < len(own)
+	if !isGuess {
+		return lost, nil
 	}
-	defer v.Close()
-	return v.ReceiptsSince(), nil
+	listed, err := group.WasReported(own[0].PreparedAt)
+	if listed || err != nil {
+		return nil, err
+	}
+	return lost, nil
 }
 
 // lossOf describes some parts of a commit as a loss.

@@ -84,3 +84,22 @@ func TestARecoveryListsAllPartsThatWereOutvoted(t *testing.T) {
 		}
 	}
 }
+
+// memory is a group's first revision with a receipt, and the revision of a loss that it has listed.
+type memory struct{ since, reported uint64 }
+
+func (m memory) ReceiptsSince() uint64                     { return m.since }
+func (m memory) WasReported(revision uint64) (bool, error) { return revision == m.reported, nil }
+
+// That search is repeated when the receipts no longer tell about the first part.
+func TestARepeatedSearchListsNoPartAgain(t *testing.T) {
+	us := coordinator.Group{Name: "us", Shard: 3}
+	in := inquiry{Group: us, Kept: []uint64{12}}
+	r := &coordinator.Record{Parts: []coordinator.Part{{Group: us, PreparedAt: 11}, {Group: us, PreparedAt: 13}}}
+	for group, want := range map[memory]int{{since: 12, reported: 11}: 0, {since: 12}: 1} {
+		lost, err := in.unlistedParts(group, r, participant.Decided{Status: participant.Missing})
+		if err != nil || len(lost) != want {
+			t.Errorf("with %+v, it lists %v (%v), want %d parts", group, lost, err, want)
+		}
+	}
+}

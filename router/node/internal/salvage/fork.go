@@ -103,7 +103,11 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 		return groupProblem("already_exists", spec.As, "there is a group %s: give the fork a new name, such as %[1]s-lost", spec.As)
 	}
 	group := api.GroupSpec{Name: spec.As, Copies: min(s.freeNodes(cat), forkCopies)}
-	if h.Reserved || cat.Directory().Reserves(h.Group) {
+	reserved, err := s.wasReserved(cat, h)
+	if err != nil {
+		return err
+	}
+	if reserved {
 		group.Labels = callers.ReservedLabels(nil)
 	}
 	return s.read(ctx, h, func(part *partition.Partition) error {

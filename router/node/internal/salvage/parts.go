@@ -31,7 +31,7 @@ const (
 	unsearchedNote = "the search for its parts of transactions across groups has not ended, so lockstep group repair may not list all yet"
 	unknownNote    = "its history can't be compared with the group's, so lockstep group repair doesn't list its parts of " +
 		"transactions across groups: compare the other groups with a fork"
-	lateNote = "the group has forgotten the ids of that time, so lockstep group repair lists its parts of transactions across groups " +
+	lateNote = "the groups don't remember all its transactions across groups, so lockstep group repair lists their parts " +
 		"only if an earlier search has found them: compare the other groups with a fork"
 )
 
@@ -42,7 +42,7 @@ type partSearch struct {
 	doneIn atomic.Uint64
 	// isUnknown means that the timelines don't tell where the histories part.
 	isUnknown atomic.Bool
-	// isLate means that the group's receipts no longer reach back to there.
+	// isLate means that some group's receipts no longer reach back to there.
 	isLate atomic.Bool
 	// failure is nil unless the last search has failed.
 	failure atomic.Pointer[searchFailure]
@@ -127,8 +127,8 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	if err != nil || !knowsParts {
 		return err
 	}
-	searched, err := s.Repairer.SearchOutvoted(ctx, g.Name, lost)
-	h.search.isLate.Store(searched.Late)
+	isLate, err := s.Repairer.SearchOutvoted(ctx, g.Name, lost)
+	h.search.isLate.Store(isLate)
 	return err
 }
 

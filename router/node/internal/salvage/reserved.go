@@ -2,10 +2,12 @@ package salvage
 
 import (
 	"context"
+	"slices"
 
 	"lockstep/engine/partition"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/reconcile"
 )
 
 // A group that was restored from a catalog has its secrets, so a label reserves it for the cluster's admins.
@@ -13,6 +15,14 @@ import (
 
 // catalogTables tell a catalog's state from an application's.
 var catalogTables = []string{"nodes", "groups", "partitions", "tasks", "counters"}
+
+// wasReserved reports whether a copy's group is reserved, or was before its deletion.
+func (s *Salvager) wasReserved(cat *catalog.Catalog, h *heldCopy) (bool, error) {
+	// An earlier release's ledger learns this only after the copy is held, so h may be out of date.
+	listed, _, err := s.Reconciler.LostCopies(cat.Sites.Era)
+	byLedger := slices.ContainsFunc(listed, func(l reconcile.LostCopy) bool { return l.Shard == h.Shard && l.Reserved })
+	return byLedger || h.Reserved || cat.Directory().Reserves(h.Group), err
+}
 
 // recordedSettings returns the settings for a state's recording. They are empty unless its fork must be reserved.
 func recordedSettings(part *partition.Partition, from origin) (string, error) {

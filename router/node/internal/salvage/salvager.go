@@ -89,7 +89,7 @@ type Guard interface {
 
 // Repairer is implemented by repair.Repairer.
 type Repairer interface {
-	SearchOutvoted(ctx context.Context, group string, lost repair.Outvoted) (repair.Searched, error)
+	SearchOutvoted(ctx context.Context, group string, lost repair.Outvoted) (late bool, err error)
 }
 
 // isReachable reports whether a node is this one, or was heard recently.
