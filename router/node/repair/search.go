@@ -251,7 +251,7 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 	if in.Outvoted || !hasThirdGroup(r) {
 		return nil
 	}
-	// A copy may have been outvoted before the recovery, and may never return. This adds no wait, because all groups have just answered.
+	// A copy may have been outvoted before the recovery, and may never return. Adopt has just reached these groups, so this adds no wait.
 	return rp.reportAborted(ctx, r)
 }
 
