@@ -165,4 +165,5 @@ func (l *life) loseEverything() {
 	l.history.restoredPoint = backup.Point
 	l.found()
 	l.amidFewFaults(func() { l.operator.insist("cluster restore " + backup.Folder) })
+	l.operator.until("the restored groups have their copies", l.operator.addRestoredCopies)
 }

@@ -85,7 +85,11 @@ func (o *operator) overrideFence(a advice) bool {
 	fenced := o.machinesIn(a.subject)
 	// A fenced node counts the nodes that it knows, so a new one makes up for no lost one.
 	known := filter(a.status.Nodes, func(n api.NodeStatus) bool { return o.machine(n.Name).site != a.subject })
-	left := filter(known, func(n api.NodeStatus) bool { return o.machine(n.Name).fate == inService })
+	left := filter(known, func(n api.NodeStatus) bool {
+		m := o.machine(n.Name)
+		isShutOut := m.hasWrongFolder && n.Status != "available" // only a cluster that serves can take it in again
+		return m.fate == inService && !isShutOut
+	})
 	majorityIsAway := 2*len(left) <= len(known)
 	if !majorityIsAway || o.machine(a.status.Node).site != a.subject {
 		return false
@@ -140,6 +144,22 @@ func (o *operator) addCopy(a advice) bool {
 	}
 	o.try(strings.Replace(a.command, "NODE", pick(o.whims, free).name, 1))
 	return true
+}
+
+// addRestoredCopies does what a restore asks for if nodes were away. The status takes the fewer copies for intended.
+func (o *operator) addRestoredCopies() error {
+	s, err := o.statusAt(o.servers()[0])
+	if err != nil {
+		return err
+	}
+	for _, g := range s.Groups {
+		copies := filter(g.Partitions, func(p api.PartitionStatus) bool { return p.Kind != api.KindStandby })
+		if len(copies) < copiesPerGroup {
+			o.addCopy(advice{s, "partition add " + g.Name + " NODE", g.Name})
+			return fmt.Errorf("%s has %d copies", g.Name, len(copies))
+		}
+	}
+	return nil
 }
 
 func (o *operator) votingSite(a advice) string {
