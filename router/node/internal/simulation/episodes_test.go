@@ -108,9 +108,16 @@ func (l *life) outvote() {
 	l.startAfter(l.dice.between(3*time.Second, 15*time.Second), outvoted)
 }
 
+// loseMajority leaves a group one copy. That one mostly lags, so the group loses parts that the other group may keep.
 func (l *life) loseMajority() {
 	voters := shuffled(l.dice, l.voters(l.operator.status(), pick(l.dice, groups)))
-	l.goOnWithout(voters[1:])
+	survivor, lost := voters[:1], voters[1:]
+	if !l.dice.oneIn(3) {
+		l.tell("%v is cut off from %v", survivor, lost)
+		l.cut(pairs(survivor, lost))
+		l.pause(l.dice.between(2*time.Second, 6*time.Second))
+	}
+	l.goOnWithout(lost)
 }
 
 func (l *life) loseSite() { l.goOnWithout(l.machinesIn(l.operator.sites().Active)) }
