@@ -48,7 +48,16 @@ func (d *Driver) deliver(ctx context.Context, r *coordinator.Record) error {
 	op := decision.Operation()
 	groups := slices.DeleteFunc(r.Groups(), func(g coordinator.Group) bool { return g == r.Coordinator })
 	revisions, errs := make([]uint64, len(groups)), make([]error, len(groups))
-	together(len(groups), func(i int) { revisions[i], errs[i] = d.tell(ctx, groups[i], op) })
+	together(len(groups), func(i int) {
+		decided, err := d.tell(ctx, groups[i], op)
+		switch {
+		case err == nil && decision.Commit && decided.Status == participant.Aborted:
+			err = d.reportAborted(ctx, groups[i], r)
+		case decided.Status != participant.Missing: // a recovery has lost a missing part, so no revision has applied it
+			revisions[i] = decided.Revision
+		}
+		errs[i] = err
+	})
 	if decision.Commit {
 		for i, g := range groups {
 			r.SetRevision(g, revisions[i])
@@ -57,25 +66,57 @@ func (d *Driver) deliver(ctx context.Context, r *coordinator.Record) error {
 	return cmp.Or(errs...)
 }
 
-// tell orders a decide in one group and returns its revision.
-func (d *Driver) tell(ctx context.Context, g coordinator.Group, decide program.Typed) (uint64, error) {
+// reportAborted lists a commit's parts as missing in a group that has aborted them. Another history of the coordinating
+// group has told it to, because it lacked the decision. A recovery or an outvoted copy makes such a history.
+func (d *Driver) reportAborted(ctx context.Context, g coordinator.Group, r *coordinator.Record) error {
+	loss := LossOf(r, PartsIn(g, r))
+	if len(loss.Documents) == 0 {
+		return nil
+	}
+	o, err := d.groups.Operate(ctx, g, participant.Report{Losses: []participant.Loss{loss}}.Operation())
+	switch {
+	case err != nil:
+		return fmt.Errorf("group %s has aborted its part, and has not listed it as missing: %w", g.Name, err)
+	case !o.Committed:
+		return fmt.Errorf("group %s has aborted its part, and has not listed it as missing: %s", g.Name, o.Code)
+	}
+	return nil
+}
+
+// LossOf describes some parts of a commit as a loss.
+func LossOf(r *coordinator.Record, lost []coordinator.Part) participant.Loss {
+	loss := participant.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
+	if len(lost) > 0 {
+		loss.Revision = lost[0].PreparedAt
+	}
+	for _, p := range lost {
+		if len(p.Document) > 0 {
+			loss.Documents = append(loss.Documents, p.Document)
+		}
+	}
+	return loss
+}
+
+// PartsIn returns a group's parts of a transaction.
+func PartsIn(g coordinator.Group, r *coordinator.Record) []coordinator.Part {
+	return slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group != g })
+}
+
+// tell orders a decide in one group and returns its answer. That is empty if the group is gone.
+func (d *Driver) tell(ctx context.Context, g coordinator.Group, decide program.Typed) (none participant.Decided, _ error) {
 	for n := 0; ; n++ {
 		o, err := d.groups.Operate(ctx, g, decide)
 		switch {
 		case errors.Is(err, ErrGone):
-			return 0, nil
+			return none, nil
 		case (errors.Is(err, order.ErrOverloaded) || errors.Is(err, order.ErrOutcomeUnknown)) && pause(ctx, n):
 			continue
 		case err != nil:
-			return 0, fmt.Errorf("group %s has not confirmed the decision: %w", g.Name, err)
+			return none, fmt.Errorf("group %s has not confirmed the decision: %w", g.Name, err)
 		case !o.Committed:
-			return 0, fmt.Errorf("group %s has not applied the decision: %s", g.Name, o.Code)
+			return none, fmt.Errorf("group %s has not applied the decision: %s", g.Name, o.Code)
 		}
-		decided, err := participant.ParseDecided(o.Result)
-		if decided.Status == participant.Missing { // a recovery has lost the part, so no revision has applied it
-			return 0, err
-		}
-		return decided.Revision, err
+		return participant.ParseDecided(o.Result)
 	}
 }
 

@@ -57,7 +57,6 @@ type inquiry struct {
 	// Outvoted means that the group has lost the revisions without a recovery, and has used them again.
 	Outvoted bool `json:"outvoted,omitempty"`
 	// These are as in the type Outvoted. Only the asking node needs them.
-	last     uint64
 	attempts map[string]bool
 	// heard has the attempts whose manifests have come, if Outvoted is set.
 	heard *sync.Map

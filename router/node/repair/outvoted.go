@@ -4,14 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/partition"
-	"lockstep/router/across/driver"
 	"lockstep/router/node/across"
 	"lockstep/router/node/remote"
 )
@@ -134,7 +132,6 @@ func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvo
 		Kept:        []uint64{lost.After},
 		Until:       map[uint64]uint64{lost.After: lost.Last},
 		Outvoted:    true,
-		last:        lost.Last,
 		attempts:    map[string]bool{},
 		heard:       new(sync.Map),
 	}
@@ -156,48 +153,4 @@ func (rp *Repairer) searchOutvoted(ctx context.Context, group string, lost Outvo
 		}
 	}
 	return result, nil
-}
-
-// mayBeAbortedElsewhere reports whether the group may have lost its record of a commit, and then have told a third group to abort.
-// A recovered group asks the others first, so only an outvoted copy causes that.
-func (in *inquiry) mayBeAbortedElsewhere(r *coordinator.Record) bool {
-	return in.Outvoted && in.mayLackRecord(r) && hasThirdGroup(r) && r.Revision <= in.last
-}
-
-// hasThirdGroup reports whether a commit has two groups besides its coordinator. Only then can one of them commit and another abort.
-func hasThirdGroup(r *coordinator.Record) bool {
-	others := slices.DeleteFunc(r.Groups(), func(g coordinator.Group) bool { return g == r.Coordinator })
-	return len(others) > 1
-}
-
-// reportAborted lists a commit's parts as missing in the other groups that have aborted them. Their coordinator told
-// them to, because it had lost the record and didn't know that.
-func (rp *Repairer) reportAborted(ctx context.Context, r *coordinator.Record) error {
-	for _, g := range r.Groups() {
-		if g == r.Coordinator {
-			continue
-		}
-		err := rp.reportIfAborted(ctx, g, r)
-		if err != nil && !errors.Is(err, driver.ErrGone) {
-			return fmt.Errorf("ask group %s: %w", g.Name, err)
-		}
-	}
-	return nil
-}
-
-func (rp *Repairer) reportIfAborted(ctx context.Context, g coordinator.Group, r *coordinator.Record) error {
-	o, err := rp.Groups.Operate(ctx, g, r.Decision().Operation())
-	if err != nil {
-		return err
-	}
-	decided, err := participant.ParseDecided(o.Result)
-	if err != nil || decided.Status != participant.Aborted {
-		return err
-	}
-	loss := lossOf(r, partsIn(g, r))
-	if len(loss.Documents) == 0 {
-		return nil
-	}
-	_, err = rp.Groups.Operate(ctx, g, participant.Report{Losses: []participant.Loss{loss}}.Operation())
-	return err
 }

@@ -222,9 +222,11 @@ func (in *inquiry) read(v *partition.View, manifest []byte) (r *coordinator.Reco
 	if known == nil || !known.Status.Decided() {
 		return r, true, err
 	}
-	// A recovered group asks the others before it decides. One that has outvoted a copy doesn't know that it must.
-	decidedOtherwise := known.Attempt != r.Attempt || known.Status != coordinator.Committed
-	return r, in.Outvoted && decidedOtherwise, err
+	if known.Attempt == r.Attempt {
+		return r, known.Status != coordinator.Committed, err // the end of a recovered log can have an abort that never took effect
+	}
+	// A recovered group asks the others before it uses an id again. One that has outvoted a copy doesn't know that it must.
+	return r, in.Outvoted, err
 }
 
 // take restores what it can of a commit, and lists the rest as missing.
@@ -237,22 +239,10 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 			return err
 		}
 	}
-	if in.mayBeAbortedElsewhere(r) { // also if a recovery's search has adopted it already
-		if err := rp.reportAborted(ctx, r); err != nil {
-			return err
-		}
-	}
 	if !forgotten {
 		return nil
 	}
-	if err := rp.Adopt(ctx, r, in.Incarnation); err != nil {
-		return err
-	}
-	if in.Outvoted || !hasThirdGroup(r) {
-		return nil
-	}
-	// A copy may have been outvoted before the recovery, and may never return. Adopt has just reached these groups, so this adds no wait.
-	return rp.reportAborted(ctx, r)
+	return rp.Adopt(ctx, r, in.Incarnation)
 }
 
 // reportLoss repeats the decide, whose answer says how many of the group's parts have survived.
@@ -274,7 +264,7 @@ func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordin
 	if err != nil {
 		return err
 	}
-	loss := lossOf(r, lost)
+	loss := driver.LossOf(r, lost)
 	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
 		_, err = c.Operate(ctx, participant.Report{Losses: []participant.Loss{loss}}.Operation())
 	}
@@ -289,7 +279,7 @@ type groupMemory interface {
 
 // unlistedParts is lostParts, unless a search with more receipts has listed these parts together with an earlier one.
 func (in *inquiry) unlistedParts(group groupMemory, r *coordinator.Record, decided participant.Decided) ([]coordinator.Part, error) {
-	own := partsIn(in.Group, r)
+	own := driver.PartsIn(in.Group, r)
 	lost := in.lostParts(r, decided, group.ReceiptsSince())
 	isGuess := decided.Status == participant.Missing && len(lost) > 0 && len(lost) < len(own)
 	if !isGuess {
@@ -302,27 +292,9 @@ func (in *inquiry) unlistedParts(group groupMemory, r *coordinator.Record, decid
 	return lost, nil
 }
 
-// lossOf describes some parts of a commit as a loss.
-func lossOf(r *coordinator.Record, lost []coordinator.Part) participant.Loss {
-	loss := participant.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
-	if len(lost) > 0 {
-		loss.Revision = lost[0].PreparedAt
-	}
-	for _, p := range lost {
-		if len(p.Document) > 0 {
-			loss.Documents = append(loss.Documents, p.Document)
-		}
-	}
-	return loss
-}
-
-func partsIn(g coordinator.Group, r *coordinator.Record) []coordinator.Part {
-	return slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group != g })
-}
-
 // lostParts returns the group's parts of a commit that it has not applied.
 func (in *inquiry) lostParts(r *coordinator.Record, decided participant.Decided, receiptsSince uint64) []coordinator.Part {
-	own := partsIn(in.Group, r)
+	own := driver.PartsIn(in.Group, r)
 	switch decided.Status {
 	case participant.Committed:
 		return own[min(decided.Parts, len(own)):]
