@@ -153,6 +153,7 @@ func (n *Node) run() error {
 	n.self.Go(n.leadGroups)
 	n.self.Go(n.replicas.FlushLoop)
 	n.self.Go(n.monitor.PollPeers)
+	n.self.Go(func() { n.joiner.RejoinWhenForgotten(n.monitor.ForgottenBy()) })
 	n.self.Go(n.verifier.WatchReplicas)
 	n.self.Go(n.placer.ReadersLoop)
 	n.self.Go(n.supervisor.Run)

@@ -6,6 +6,8 @@
 // it to the system group without a vote (admit.go). The new node saves the cluster id and its
 // replica id in its data directory. Every step can be repeated after a crash.
 //
+// A node joins again if a recovery of the catalog has lost its admission (again.go).
+//
 // With TLS, a node must join under the name in its certificate, and its id then belongs to that
 // name. The catalog stores only hashes of join tokens (tokens.go).
 //

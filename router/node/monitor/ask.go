@@ -41,6 +41,7 @@ func (mon *Monitor) AskStatus(id txlog.NodeID) (answered bool) {
 	mon.noteReport(id, r)
 	if !mon.Outdated(id, &r) {
 		mon.NoteEntitlement(r.You)
+		mon.noteIfForgotten(id, r.You)
 	}
 	mon.SuggestAddresses(r.Where)
 	return true

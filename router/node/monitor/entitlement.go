@@ -58,6 +58,21 @@ func (mon *Monitor) NoteEntitlement(t Entitlement) {
 	}
 }
 
+// noteIfForgotten tells ForgottenBy of a peer whose catalog is a later one than this node's, and doesn't know this node.
+func (mon *Monitor) noteIfForgotten(peer txlog.NodeID, t Entitlement) {
+	isKnown := t.Removed || t.Replica != 0
+	if isKnown || t.Catalog <= mon.Entitlement().Catalog {
+		return
+	}
+	select {
+	case mon.forgotten <- peer:
+	default: // the next poll tells it again
+	}
+}
+
+// ForgottenBy yields the peers that have a recovered catalog which lacks this node, as often as they say so.
+func (mon *Monitor) ForgottenBy() <-chan txlog.NodeID { return mon.forgotten }
+
 // ResetEntitlement forgets all entitlements but the one in the node's identity.
 func (mon *Monitor) ResetEntitlement() { mon.entitled.Store(EntitlementIn(&mon.Dir.Identity)) }
 

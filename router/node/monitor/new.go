@@ -27,7 +27,8 @@ type Monitor struct {
 	pulse        pulse
 	stateChanges *prometheus.CounterVec // by node and state
 	entitled     atomic.Pointer[Entitlement]
-	removedAt    atomic.Int64 // when this node learned of its removal, in Unix nanoseconds
+	forgotten    chan txlog.NodeID // see ForgottenBy
+	removedAt    atomic.Int64      // when this node learned of its removal, in Unix nanoseconds
 
 	mu      sync.RWMutex
 	reports map[txlog.NodeID]LastReport
@@ -36,7 +37,7 @@ type Monitor struct {
 
 // New returns a monitor that answers questions. Start begins its heartbeats.
 func New(d Deps) *Monitor {
-	mon := &Monitor{Deps: d, reports: map[txlog.NodeID]LastReport{}, missed: map[txlog.NodeID]time.Time{}}
+	mon := &Monitor{Deps: d, forgotten: make(chan txlog.NodeID), reports: map[txlog.NodeID]LastReport{}, missed: map[txlog.NodeID]time.Time{}}
 	mon.pulse.board, mon.pulse.started = heartbeat.NewBoard(d.Self.Config.Name, catalog.SystemGroup), time.Now()
 	mon.ResetEntitlement()
 	mon.stateChanges = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_supervision_changes_total",

@@ -1,0 +1,29 @@
+package node_test
+
+import "testing"
+
+func TestSlowANodeThatARecoveryHasForgottenJoinsAgain(t *testing.T) {
+	simulate(t, testANodeThatARecoveryHasForgottenJoinsAgain)
+}
+
+func testANodeThatARecoveryHasForgottenJoinsAgain(t *testing.T) {
+	nodes := three(t)
+	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	n3.stop()
+	n4 := newMember(t, "n4", n1.cfg.Raft)
+	n4.start()
+	n4.awaitReady()
+	n4.createBank("only", `"n4"`, "kept")
+	each([]*member{n4, n1, n2}, (*member).crash)
+
+	n3.start()
+	n3.answerHas("", "/v1/groups/system/recover", `"token"`)
+	n3.recoverCatalog()
+	each([]*member{n1, n2, n4}, (*member).start)
+	awaits(t, "the catalog knows n4", func() bool {
+		_, known := n3.Catalog().NodeNamed("n4")
+		return known
+	})
+	n3.answerHas("", "/v1/salvage/only", "kept")
+	n3.createBank("new", `"n4"`, "a")
+}
