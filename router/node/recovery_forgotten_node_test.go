@@ -1,6 +1,9 @@
 package node_test
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestSlowANodeThatARecoveryHasForgottenJoinsAgain(t *testing.T) {
 	simulate(t, testANodeThatARecoveryHasForgottenJoinsAgain)
@@ -26,4 +29,34 @@ func testANodeThatARecoveryHasForgottenJoinsAgain(t *testing.T) {
 	})
 	n3.answerHas("", "/v1/salvage/only", "kept")
 	n3.createBank("new", `"n4"`, "a")
+}
+
+func TestSlowAForgottenNodeTakesNobodysPlace(t *testing.T) {
+	simulate(t, testAForgottenNodeTakesNobodysPlace)
+}
+
+func testAForgottenNodeTakesNobodysPlace(t *testing.T) {
+	nodes := three(t)
+	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	n3.stop()
+	forgotten := newMember(t, "n4", n1.cfg.Raft)
+	forgotten.cfg.Replace = true
+	forgotten.start()
+	forgotten.awaitReady()
+	each([]*member{forgotten, n1, n2}, (*member).crash)
+
+	n3.start()
+	n3.answerHas("", "/v1/groups/system/recover", `"token"`)
+	n3.recoverCatalog()
+	namesake := newMember(t, "n4", n3.cfg.Raft)
+	namesake.start()
+	namesake.awaitReady()
+	before, _ := n3.Catalog().NodeNamed("n4")
+	namesake.crash()
+
+	forgotten.start()
+	<-time.After(time.Minute) // it asks several times
+	if now, _ := n3.Catalog().NodeNamed("n4"); now.ID != before.ID {
+		t.Errorf("n4 was %v, and is %v now", before.ID, now.ID)
+	}
 }

@@ -36,7 +36,10 @@ func (jn *Joiner) RejoinWhenForgotten(forgottenBy <-chan txlog.NodeID) {
 func (jn *Joiner) rejoin(member txlog.NodeID) error {
 	ctx, cancel := context.WithTimeout(jn.Self.Ctx, joinWait)
 	defer cancel()
-	request, err := json.Marshal(jn.introduction())
+	introduction := jn.introduction()
+	// These flags were meant for the first start. A node that has the name now must keep it.
+	introduction.Replace, introduction.Begins = false, false
+	request, err := json.Marshal(introduction)
 	if err != nil {
 		return err
 	}
