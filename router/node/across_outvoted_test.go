@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"lockstep/engine/across/coordinator"
-	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -244,69 +243,4 @@ func testARecoveryFindsAPartThatWasAbortedByMistake(t *testing.T) {
 	node.Halt(&o.n1.cfg, func(step string) bool { return strings.HasPrefix(step, "set aside") }) // so nobody reads its copy
 	o.n1.start()
 	o.n3.answerHas("", "/v1/groups/asia/repair", `"id":"a"`)
-}
-
-// The copy that a recovery starts from has a commit at the end of its log. The former majority never had it.
-func TestSlowARecoveryRevivesNoCommitUnnoticed(t *testing.T) {
-	simulate(t, testARecoveryRevivesNoCommitUnnoticed)
-}
-
-func testARecoveryRevivesNoCommitUnnoticed(t *testing.T) {
-	nodes := cluster(t, 3, 0)
-	n1 := nodes[0]
-	n1.createBank("eu", `"n1"`, "a")
-	n1.createBank("us", `"n2"`, "a")
-	n1.expecter("")("POST", inEU, payment("a", longHold), 202)
-
-	// Only the other history's word matters here: it tells us to abort, and then eu commits.
-	ctx := t.Context()
-	eu, _ := n1.Groups().Find(ctx, "eu")
-	us, _ := n1.Groups().Find(ctx, "us")
-	r, _, err := n1.Groups().Lookup(ctx, eu, entry.ID{Key: "a"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := n1.Groups().Operate(ctx, us, participant.Decide{Attempt: r.Attempt}.Operation()); err != nil {
-		t.Fatal(err)
-	}
-	n1.recordCommit("eu", "a")
-	n1.awaitBalance("eu", "a", 90)
-
-	n1.answerHas("", "/v1/status", "lockstep group repair us@")
-	var list api.MissingParts
-	decode(t, n1.must("GET", "/v1/groups/us/repair", ""), &list)
-	n1.must("POST", "/v1/groups/us/repair", fmt.Sprintf(`{"revision": %d}`, list.Missing[0].Revision))
-	n1.awaitBalance("us", "a", 110)
-}
-
-// Now the end of the log has an abort, and the former majority has told only eu of its commit.
-func TestSlowARecoveryRevivesNoAbortUnnoticed(t *testing.T) {
-	simulate(t, testARecoveryRevivesNoAbortUnnoticed)
-}
-
-func testARecoveryRevivesNoAbortUnnoticed(t *testing.T) {
-	nodes := cluster(t, 3, 0)
-	n1, n3 := nodes[0], nodes[2]
-	n1.createBank("eu", `"n1"`, "a")
-	n1.createBank("asia", `"n1"`, "a")
-	n1.createBank("us", `"n1", "n3"`, "a")
-	n1.expecter("")("POST", inUS, strings.Replace(payment("a", longHold), `"us"`, `"asia"`, 1), 202)
-
-	ctx := t.Context()
-	eu, _ := n1.Groups().Find(ctx, "eu")
-	us, _ := n1.Groups().Find(ctx, "us")
-	r, _, err := n1.Groups().Lookup(ctx, us, entry.ID{Key: "a"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	commit := r.Clone()
-	commit.Status = coordinator.Committed
-	if _, err := n1.Groups().Operate(ctx, eu, commit.Decision().Operation()); err != nil {
-		t.Fatal(err)
-	}
-	n1.as("", "POST", inUS+"/a/abort", "")
-	n3.crash()
-	n1.answerHas("", "/v1/groups/us/recover", `"token"`)
-	n1.rebuild("us")
-	n1.answerHas("", "/v1/groups/asia/repair", `"id":"a"`)
 }

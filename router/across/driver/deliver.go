@@ -66,8 +66,8 @@ func (d *Driver) deliver(ctx context.Context, r *coordinator.Record) error {
 	return cmp.Or(errs...)
 }
 
-// reportAborted lists a commit's parts as missing in a group that has aborted them. Another history of the coordinating
-// group has told it to, because it lacked the decision. A recovery or an outvoted copy makes such a history.
+// reportAborted lists a commit's parts as missing in a group that has aborted them. That happens if the coordinating
+// group has had two histories, and one of them lacks the commit. A recovery or an outvoted copy makes such a history.
 func (d *Driver) reportAborted(ctx context.Context, g coordinator.Group, r *coordinator.Record) error {
 	loss := LossOf(r, PartsIn(g, r))
 	if len(loss.Documents) == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -219,7 +220,11 @@ func (d *Driver) Adopt(ctx context.Context, manifest *coordinator.Record, incarn
 	// One group has committed, so all must, even if the id has been taken meanwhile.
 	o, err := d.groups.Operate(ctx, r.Coordinator, coordinator.Adopt(r, incarnation))
 	if err == nil && !o.Committed && r.FirstPart(r.Coordinator) >= 0 {
-		_, err = d.tell(ctx, r.Coordinator, r.Decision().Operation())
+		var own participant.Decided
+		own, err = d.tell(ctx, r.Coordinator, r.Decision().Operation())
+		if err == nil && own.Status == participant.Aborted {
+			err = d.reportAborted(ctx, r.Coordinator, r)
+		}
 	}
 	if err != nil {
 		return err

@@ -204,42 +204,50 @@ func (rp *Repairer) takeAll(ctx context.Context, c *replica.Replica, in *inquiry
 	errs := make([]error, len(manifests))
 	var takers sync.WaitGroup
 	for i, manifest := range manifests {
-		r, forgotten, err := in.read(v, manifest)
+		r, known, err := in.read(v, manifest)
 		if errs[i] = err; err == nil {
-			takers.Go(func() { errs[i] = rp.take(ctx, c, in, r, forgotten) })
+			takers.Go(func() { errs[i] = rp.take(ctx, c, in, r, known) })
 		}
 	}
 	takers.Wait()
 	return errors.Join(errs...)
 }
 
-// read decodes a manifest, and reports whether the group coordinated the commit but has forgotten it.
-func (in *inquiry) read(v *partition.View, manifest []byte) (r *coordinator.Record, forgotten bool, err error) {
+// read decodes a manifest. If the group may have lost that record, it also returns the one that it has for the id, or nil.
+func (in *inquiry) read(v *partition.View, manifest []byte) (r, known *coordinator.Record, err error) {
 	if r, err = coordinator.Decode(manifest); err != nil || !in.mayLackRecord(r) {
-		return r, false, err
+		return r, nil, err
 	}
-	known, err := v.Across(r.ID)
-	if known == nil || !known.Status.Decided() {
-		return r, true, err
+	known, err = v.Across(r.ID)
+	return r, known, err
+}
+
+// hasForgotten reports whether the group coordinated a commit, but has another record for its id, or none.
+func (in *inquiry) hasForgotten(r, known *coordinator.Record) bool {
+	switch {
+	case !in.mayLackRecord(r):
+		return false
+	case known == nil || !known.Status.Decided():
+		return true
+	case known.Attempt == r.Attempt:
+		return known.Status != coordinator.Committed // the end of a recovered log can have an abort that never took effect
 	}
-	if known.Attempt == r.Attempt {
-		return r, known.Status != coordinator.Committed, err // the end of a recovered log can have an abort that never took effect
-	}
-	// A recovered group asks the others before it uses an id again. One that has outvoted a copy doesn't know that it must.
-	return r, in.Outvoted, err
+	return in.Outvoted // a recovered group asks the others before it uses an id again
 }
 
 // take restores what it can of a commit, and lists the rest as missing.
-func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r *coordinator.Record, forgotten bool) error {
+func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r, known *coordinator.Record) error {
 	if in.Outvoted {
 		in.heard.Store(r.Attempt, true)
+	} else if isSettled, err := rp.settleRetry(ctx, r, known); isSettled || err != nil {
+		return err
 	}
 	if in.mayLackParts(r) {
 		if err := reportLoss(ctx, c, in, r); err != nil {
 			return err
 		}
 	}
-	if !forgotten {
+	if !in.hasForgotten(r, known) {
 		return nil
 	}
 	return rp.Adopt(ctx, r, in.Incarnation)

@@ -1,0 +1,57 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
+	"lockstep/engine/program"
+	"lockstep/router/across/driver"
+)
+
+// A recovery can revive a commit from the end of its copy's log. The former majority has aborted that attempt, and the
+// client may have repeated its id there. Then the recovered group has the revived attempt, and all others have the retry.
+// Each has executed the transaction once, so no part is missing.
+
+// settleRetry reports whether a commit is such a retry of the group's own record. If so, it withdraws the parts that
+// the delivery of that record lists.
+func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator.Record) (isRetry bool, err error) {
+	isOtherCommit := revived != nil && revived.Status == coordinator.Committed && revived.Attempt != retry.Attempt
+	if !isOtherCommit || revived.Fingerprint != retry.Fingerprint {
+		return false, nil
+	}
+	for _, g := range revived.Groups() {
+		if g == revived.Coordinator {
+			continue
+		}
+		aborted, err := rp.withdrawIfAborted(ctx, g, revived)
+		if err != nil && !errors.Is(err, driver.ErrGone) {
+			return false, fmt.Errorf("ask group %s: %w", g.Name, err)
+		}
+		isRetry = isRetry || aborted // otherwise a client has used an expired id again
+	}
+	return isRetry, nil
+}
+
+func (rp *Repairer) withdrawIfAborted(ctx context.Context, g coordinator.Group, r *coordinator.Record) (aborted bool, err error) {
+	o, err := rp.Groups.Operate(ctx, g, r.Decision().Operation())
+	if err != nil {
+		return false, err
+	}
+	decided, err := participant.ParseDecided(o.Result)
+	if err != nil || decided.Status != participant.Aborted {
+		return false, err
+	}
+	// A loss is listed only once. So it is reported first, or else a later delivery would list it.
+	loss := driver.LossOf(r, driver.PartsIn(g, r))
+	report := participant.Report{Losses: []participant.Loss{loss}}
+	discard := participant.Repair{Revision: loss.Revision}
+	for _, op := range []program.Typed{report.Operation(), discard.Operation()} {
+		if _, err := rp.Groups.Operate(ctx, g, op); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
