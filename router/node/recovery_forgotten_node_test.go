@@ -3,6 +3,8 @@ package node_test
 import (
 	"testing"
 	"time"
+
+	"lockstep/router/api"
 )
 
 func TestSlowANodeThatARecoveryHasForgottenJoinsAgain(t *testing.T) {
@@ -48,6 +50,8 @@ func testAForgottenNodeTakesNobodysPlace(t *testing.T) {
 	n3.start()
 	n3.answerHas("", "/v1/groups/system/recover", `"token"`)
 	n3.recoverCatalog()
+	each([]*member{n1, n2}, (*member).start)
+	n3.untilStatus("three nodes vote", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 })
 	namesake := newMember(t, "n4", n3.cfg.Raft)
 	namesake.start()
 	namesake.awaitReady()

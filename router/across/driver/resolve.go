@@ -218,8 +218,8 @@ func (d *Driver) Adopt(ctx context.Context, manifest *coordinator.Record, incarn
 	ctx = d.groups.Pin(ctx)
 	r := manifest.Clone()
 	// One group has committed, so all must, even if the id has been taken meanwhile.
-	o, err := d.groups.Operate(ctx, r.Coordinator, coordinator.Adopt(r, incarnation))
-	if err == nil && !o.Committed && r.FirstPart(r.Coordinator) >= 0 {
+	_, err := d.groups.Operate(ctx, r.Coordinator, coordinator.Adopt(r, incarnation))
+	if err == nil && r.FirstPart(r.Coordinator) >= 0 {
 		var own participant.Decided
 		own, err = d.tell(ctx, r.Coordinator, r.Decision().Operation())
 		if err == nil && own.Status == participant.Aborted {

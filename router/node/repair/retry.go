@@ -15,15 +15,15 @@ import (
 // client may have repeated its id there. Then the recovered group has the revived attempt, and all others have the retry.
 // Each has executed the transaction once, so no part is missing.
 
-// settleRetry reports whether a commit is such a retry of the group's own record. If so, it withdraws the parts that
-// the delivery of that record lists.
+// settleRetry reports whether a commit is such a retry of the group's own record. It delivers that record to
+// find out, and withdraws the parts that such a delivery lists.
 func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator.Record) (isRetry bool, err error) {
 	isOtherCommit := revived != nil && revived.Status == coordinator.Committed && revived.Attempt != retry.Attempt
 	if !isOtherCommit || revived.Fingerprint != retry.Fingerprint {
 		return false, nil
 	}
 	for _, g := range revived.Groups() {
-		if g == revived.Coordinator {
+		if g == revived.Coordinator || preparedAt(g, retry) <= preparedAt(g, revived) { // an earlier use of the id is no retry
 			continue
 		}
 		aborted, err := rp.withdrawIfAborted(ctx, g, revived)
@@ -33,6 +33,14 @@ func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator
 		isRetry = isRetry || aborted // otherwise a client has used an expired id again
 	}
 	return isRetry, nil
+}
+
+// preparedAt returns the revision of a group's first part, or 0.
+func preparedAt(g coordinator.Group, r *coordinator.Record) uint64 {
+	if i := r.FirstPart(g); i >= 0 {
+		return r.Parts[i].PreparedAt
+	}
+	return 0
 }
 
 func (rp *Repairer) withdrawIfAborted(ctx context.Context, g coordinator.Group, r *coordinator.Record) (aborted bool, err error) {

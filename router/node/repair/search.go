@@ -222,7 +222,7 @@ func (in *inquiry) read(v *partition.View, manifest []byte) (r, known *coordinat
 	return r, known, err
 }
 
-// hasForgotten reports whether the group coordinated a commit, but has another record for its id, or none.
+// hasForgotten reports whether the group coordinated a commit, but must adopt it again.
 func (in *inquiry) hasForgotten(r, known *coordinator.Record) bool {
 	switch {
 	case !in.mayLackRecord(r):
