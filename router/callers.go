@@ -59,8 +59,10 @@ func (s *Server) identify(rq *Request) *api.Problem {
 	var err error
 	c := credentialsOf(rq)
 	rq.Caller, err = s.authenticate(c, rq.Directory)
-	// Another node may have added the key or the task just now.
-	if errors.Is(err, callers.ErrSessionKey) && rq.Directory.On || errors.Is(err, callers.ErrTaskGone) {
+	// Another node may have added the key, the task or the first admin just now.
+	lacksKey := errors.Is(err, callers.ErrSessionKey) && rq.Directory.On
+	lacksAdmin := errors.Is(err, callers.ErrUnknown) && !rq.Directory.On && rq.has(ChangesRights)
+	if lacksKey || lacksAdmin || errors.Is(err, callers.ErrTaskGone) {
 		if err := rq.SyncCatalog(); err != nil {
 			return ProblemOf(err)
 		}

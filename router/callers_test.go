@@ -192,3 +192,41 @@ func TestAStrangersRetryIsInDoubtIfNobodyLooksItUp(t *testing.T) {
 		}
 	}
 }
+
+// lateAdmin knows its tokens only after the node has caught up.
+type lateAdmin struct {
+	fakeCallers
+	known *atomic.Bool
+}
+
+func (l lateAdmin) Identify(token string) (*callers.Token, error) {
+	if !l.known.Load() {
+		return nil, callers.ErrUnknown
+	}
+	return l.fakeCallers.Identify(token)
+}
+
+// One node has just made the first admin, and another gets its request to turn authentication on.
+func TestAnOldCatalogOverlooksNoNewAdmin(t *testing.T) {
+	secret, id, hash := callers.NewSecret()
+	admin := callers.Token{ID: id, Name: "root", Hash: hash, Grants: []callers.Grant{{Role: "admin", Group: "*"}}}
+	var known, identified atomic.Bool
+	serve := func(rq *Request) *api.Problem {
+		identified.Store(rq.Caller != nil)
+		return nil
+	}
+	_, address := startLoopback(t, &fakeCluster{catchUp: func() error { known.Store(true); return nil }}, func(c *Config) {
+		c.Callers = lateAdmin{fakeCallers{directory: callers.NewDirectory(false, []callers.Token{admin}, nil)}, &known}
+		c.Routes = []Route{{Name: "switch", Path: "/v1/switch", Methods: []Method{{Verb: PUT, Needs: MayAdminister, Traits: ChangesRights, Serve: serve}}}}
+	})
+	rq, _ := http.NewRequest("PUT", "http://"+address+"/v1/switch", nil)
+	rq.Header.Set("Authorization", "Bearer "+secret)
+	rs, err := http.DefaultClient.Do(rq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = rs.Body.Close()
+	if !identified.Load() {
+		t.Errorf("the handler got no caller, and the status is %d", rs.StatusCode)
+	}
+}
