@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -235,4 +236,26 @@ func testTheNodeThatRebuildsTheCatalogIsLost(t *testing.T) {
 	source.start()
 	era := others[0].sites().Failovers // on a busy machine, a repeated order may have planned a later one
 	awaits(t, "the lost node follows", func() bool { return era >= 2 && source.sites().Failovers == era && source.sites().Fenced == "" })
+}
+
+// The node goes back to its former catalog for a while, and must not take the new one for abandoned.
+func TestSlowANodeThatWaitedForTheNewCatalogListsItsData(t *testing.T) {
+	simulate(t, testANodeThatWaitedForTheNewCatalogListsItsData)
+}
+
+func testANodeThatWaitedForTheNewCatalogListsItsData(t *testing.T) {
+	east, west := sites(t, 3)
+	n1, n5, majority := east[0], west[1], []*member{west[0], west[2]}
+	each(east, (*member).crash)
+	n5.failover("west")
+	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 })
+	each(majority, (*member).crash)
+	n1.start()
+	<-time.After(30 * time.Second) // longer than its patience
+
+	each(slices.Concat(majority, east[1:]), (*member).start)
+	wait.Until(t, "every node lists its data", func() (string, bool) {
+		status, text := n5.as("", "GET", "/v1/salvage", "")
+		return text, status == 200 && !strings.Contains(text, `"missing"`)
+	})
 }
