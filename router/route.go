@@ -113,6 +113,7 @@ const (
 	// Audit puts a method into the audit log although it needs only AnyCaller, or only reads.
 	Audit
 	// ChangesRights puts a method into the audit log even while authentication is off.
+	// The node then also catches up before it ignores an unknown token.
 	ChangesRights
 	// NoSession refuses sessions, because the method makes credentials or turns them off. Either
 	// would outlast the session.

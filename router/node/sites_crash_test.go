@@ -238,7 +238,7 @@ func testTheNodeThatRebuildsTheCatalogIsLost(t *testing.T) {
 	awaits(t, "the lost node follows", func() bool { return era >= 2 && source.sites().Failovers == era && source.sites().Fenced == "" })
 }
 
-// The node goes back to its former catalog for a while, and must not take the new one for abandoned.
+// The node goes back to its former catalog for a while, and must not wait for the new one to be set aside.
 func TestSlowANodeThatWaitedForTheNewCatalogListsItsData(t *testing.T) {
 	simulate(t, testANodeThatWaitedForTheNewCatalogListsItsData)
 }

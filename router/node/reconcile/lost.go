@@ -116,7 +116,7 @@ func (rc *Reconciler) isMoving(c former.Copy, unwiped []datadir.ReplicaID) bool 
 
 // mayStayInUse reports whether nobody should wait for a listed copy: a loser may vote, and a later catalog may have a shard again.
 func mayStayInUse(cat *catalog.Catalog, c former.Copy) bool {
-	// A node that returns to its former catalog for a while lists the shard of the new one.
+	// A node that briefly returned to its former catalog has listed the present catalog's shard as abandoned.
 	isInUse := cat.GroupOf(c.Of.Shard) != "" || c.Of.Shard == cat.Shard
 	shardIsBack := c.Cause == former.Abandoned && isInUse
 	return c.Differed() || shardIsBack
