@@ -96,3 +96,6 @@ func (v *View) Coordinated() ([]*coordinator.Record, error) { return v.acrossRea
 
 // Across returns the open or finished record of a transaction across groups, or nil.
 func (v *View) Across(id entry.ID) (*coordinator.Record, error) { return v.acrossReader().Find(id) }
+
+// Bans returns the former incarnations of other groups that this group shuts out.
+func (v *View) Bans() ([]coordinator.Ban, error) { return v.acrossReader().Bans() }

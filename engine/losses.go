@@ -36,11 +36,14 @@ func reportedKey(revision uint64) []byte {
 func (e *executor) runLoss(name string) error {
 	var report participant.Report
 	var repair participant.Repair
+	var withdrawn participant.Loss
 	switch params := e.frame.Slots[0]; {
 	case name == participant.OpReport && participant.DecodeRequest(params, &report) == nil:
 		return listLosses(overlayRecords{e}, report, e.machine.format)
 	case name == participant.OpRepair && participant.DecodeRequest(params, &repair) == nil:
 		return e.repairLoss(repair)
+	case name == participant.OpWithdraw && participant.DecodeRequest(params, &withdrawn) == nil:
+		return withdrawLoss(overlayRecords{e}, withdrawn, lossMark(withdrawn, e.machine.format))
 	}
 	return partAbort(program.CodeInvalid, "the request is damaged")
 }
@@ -69,20 +72,41 @@ func lossMark(l participant.Loss, format uint32) string {
 	return string(sum[:16])
 }
 
-// listLoss lists a loss unless it was reported before. If another loss has its revision, it takes the next free one.
-func listLoss(records overlayRecords, l participant.Loss, mark string) error {
-	for own := l.Revision; ; l.Revision++ {
-		reported, err := records.Get(reportedKey(l.Revision))
-		isRepeat := string(reported) == mark || string(reported) == anyLoss && l.Revision == own
-		if err != nil || isRepeat {
-			return err
-		}
-		if reported == nil {
-			records.Set(reportedKey(l.Revision), []byte(mark))
-			records.Set(lossKey(l.Revision), participant.Encode(&l))
-			return nil
+// placeOf returns the revision under which a loss was reported, or else the one that it would get.
+// If another loss has its own revision, that is the next free one.
+func placeOf(records record.Source, own uint64, mark string) (revision uint64, wasReported bool, err error) {
+	for revision = own; ; revision++ {
+		reported, err := records.Get(reportedKey(revision))
+		wasReported = string(reported) == mark || string(reported) == anyLoss && revision == own
+		if err != nil || wasReported || reported == nil {
+			return revision, wasReported, err
 		}
 	}
+}
+
+// listLoss lists a loss unless it was reported before.
+func listLoss(records overlayRecords, l participant.Loss, mark string) error {
+	revision, wasReported, err := placeOf(records, l.Revision, mark)
+	if wasReported || err != nil {
+		return err
+	}
+	l.Revision = revision
+	records.Set(reportedKey(revision), []byte(mark))
+	records.Set(lossKey(revision), participant.Encode(&l))
+	return nil
+}
+
+func withdrawLoss(records overlayRecords, l participant.Loss, mark string) error {
+	revision, wasReported, err := placeOf(records, l.Revision, mark)
+	if err != nil {
+		return err
+	}
+	if wasReported {
+		records.Set(lossKey(revision), nil)
+	} else {
+		records.Set(reportedKey(revision), []byte(mark))
+	}
+	return nil
 }
 
 func (e *executor) repairLoss(r participant.Repair) error {
@@ -112,10 +136,10 @@ func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
 	return errors.Join(err, scanErr)
 }
 
-// WasReported reports whether a loss with this revision is listed, or was before its repair.
-func (v *View) WasReported(revision uint64) (bool, error) {
-	mark, err := v.Records().Get(reportedKey(revision))
-	return mark != nil, err
+// WasReported reports whether a loss is listed, or was before its repair.
+func (v *View) WasReported(l participant.Loss) (bool, error) {
+	_, wasReported, err := placeOf(v.Records(), l.Revision, lossMark(l, v.pos.Format))
+	return wasReported, err
 }
 
 // Searched returns the incarnation before which all losses have been reported.

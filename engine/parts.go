@@ -129,6 +129,9 @@ func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, no
 
 // resumeAttempt applies the earlier parts of an attempt, and begins its next record.
 func (e *executor) resumeAttempt(request *participant.Prepare, nowMillis int64) (*participant.Prepared, *program.Abort, error) {
+	if e.machine.coordinator.IsBanned(request.Note) {
+		return nil, partAbort(participant.CodeDecided, "the group that coordinates the part has been recovered since"), nil
+	}
 	earlier := e.parts.Find(request.Attempt)
 	if earlier == nil {
 		if _, found, err := findReceipt(overlayRecords{e}, e.parts.retention, request.Attempt); found || err != nil {

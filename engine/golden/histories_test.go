@@ -54,6 +54,7 @@ var histories = []history{
 	{"conditions", makeConditions},
 	{"tenants", makeTenants},
 	{"losses", makeLosses},
+	{"bans", makeBans},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

@@ -62,7 +62,7 @@ func (c *Coordinator) conclude(params value.Value) (result value.Value, err erro
 		return result, refuse(program.CodeInvalid)
 	}
 	now, incarnation := c.host.Now()
-	if r.Incarnation != incarnation {
+	if r.Incarnation != incarnation || c.hasBannedPart(r) {
 		return result, refuse(CodeStale)
 	}
 	if err := c.mayBegin(r); err != nil {

@@ -47,6 +47,7 @@ type Coordinator struct {
 	// fence is the lowest Record.Revision that may begin. Aborting an unknown attempt raises it,
 	// because that attempt's begin or conclude may still arrive. Unlike a tombstone, it never has to expire.
 	fence uint64
+	bans  banList
 }
 
 // Load reads the state of a group.
@@ -59,6 +60,9 @@ func (c *Coordinator) Load(host Host, space byte) error {
 	for _, r := range records {
 		c.open[r.ID] = r
 		c.bytes += r.Size()
+	}
+	if c.bans, err = c.reader.Bans(); err != nil {
+		return err
 	}
 	raw, err := host.Get([]byte{space, keyFence})
 	c.fence, _ = binary.Uvarint(raw)
@@ -79,8 +83,11 @@ func (c *Coordinator) Open() []*Record {
 }
 
 // Detach closes all records of a state that becomes another group. Decisions become outcomes, and
-// undecided attempts are forgotten.
+// undecided attempts are forgotten. So are bans.
 func (c *Coordinator) Detach() {
+	if len(c.bans) > 0 {
+		c.setBans(nil)
+	}
 	for _, r := range c.Open() {
 		if r.Status.Decided() {
 			c.retire(r.Clone())
@@ -100,6 +107,8 @@ func (c *Coordinator) Run(name string, params value.Value) (result value.Value, 
 		return result, nil
 	case OpConclude:
 		return c.conclude(params)
+	case opBan:
+		return result, c.ban([]byte(params.Field(0).Str()))
 	}
 	r, err := Decode([]byte(params.Field(2).Str()))
 	if err != nil {
@@ -174,8 +183,10 @@ func (c *Coordinator) fingerprintOf(id entry.ID) (entry.Fingerprint, bool, error
 func (c *Coordinator) advance(name string, old, r *Record, now, holdMillis int64) (result value.Value, err error) {
 	r.SinceMillis, r.DeadlineMillis = old.SinceMillis, old.DeadlineMillis
 	preparing, late := old.Status == Preparing, old.Late(now)
+	reliesOnParts := preparing && (name == opHold || name == opCommit)
 	switch {
 	case old.Status.Decided():
+	case reliesOnParts && c.hasBannedPart(r):
 	case name == opHold && preparing && !late:
 		r.Status, r.DeadlineMillis = Prepared, now+min(holdMillis, MaxHoldMillis)
 		c.put(r)

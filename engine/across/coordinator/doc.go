@@ -10,6 +10,8 @@
 //
 // A conclude (conclude.go) is a begin, the group's own part and the decision in one item.
 //
+// After another group's recovery, a ban (ban.go) shuts out what that group was before.
+//
 // A record is open until its finish, and is then retained like any outcome. An attempt that ends
 // without a Failure leaves no record, so its id can be used again.
 //

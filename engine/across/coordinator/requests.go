@@ -16,6 +16,7 @@ const (
 	opExpire = "coordinator.expire"
 	opAdopt  = "coordinator.adopt"
 	opFinish = "coordinator.finish"
+	opBan    = "coordinator.ban"
 	// OpConclude has the same params as participant.OpPrepare.
 	OpConclude = "coordinator.conclude"
 )
@@ -29,6 +30,7 @@ func Operations() program.Operations {
 	return program.Operations{
 		opBegin: step, opHold: step, opCommit: step, opAbort: step, opExpire: step, opAdopt: step,
 		opFinish:   {Params: []program.Param{program.BytesParam("attempts")}},
+		opBan:      {Params: []program.Param{program.BytesParam("ban")}, Since: BanFormat},
 		OpConclude: {Params: participant.Operations()[participant.OpPrepare].Params, Since: ConcludeFormat},
 	}
 }

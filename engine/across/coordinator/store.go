@@ -12,6 +12,7 @@ import (
 const (
 	keyRecord = 'c' // followed by the id
 	keyFence  = 'f'
+	keyBans   = 'b'
 )
 
 // State reads the records and outcomes of a group.

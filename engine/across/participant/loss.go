@@ -8,13 +8,19 @@ import (
 
 // The operations that follow a recovery.
 const (
-	OpReport = "loss.report"
-	OpRepair = "loss.repair"
+	OpReport   = "loss.report"
+	OpRepair   = "loss.repair"
+	OpWithdraw = "loss.withdraw"
 )
+
+// WithdrawFormat is the first format with Loss.Withdrawal.
+const WithdrawFormat = 9
 
 // LossOperations declares the operations on losses.
 func LossOperations() program.Operations {
-	return program.Operations{OpReport: requestType(), OpRepair: requestType()}
+	withdraw := requestType()
+	withdraw.Since = WithdrawFormat
+	return program.Operations{OpReport: requestType(), OpRepair: requestType(), OpWithdraw: withdraw}
 }
 
 // CodeRepaired aborts a Repair whose loss is not listed, or no longer.
@@ -29,6 +35,13 @@ type Loss struct {
 	Coordinator string
 	SinceMillis int64
 	Documents   [][]byte // the parts as ordinary transactions
+}
+
+// Withdrawal returns an operation that takes a mistaken loss off the list, or keeps it from being listed.
+// Unlike a Repair, it never hits another loss with the same revision.
+func (l Loss) Withdrawal() program.Typed {
+	l.Documents = nil
+	return operation(OpWithdraw, &l)
 }
 
 // Report lists losses, unless they have been listed before.

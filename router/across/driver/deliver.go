@@ -103,18 +103,18 @@ func PartsIn(g coordinator.Group, r *coordinator.Record) []coordinator.Part {
 }
 
 // tell orders a decide in one group and returns its answer. That is empty if the group is gone.
-func (d *Driver) tell(ctx context.Context, g coordinator.Group, decide program.Typed) (none participant.Decided, _ error) {
+func (d *Driver) tell(ctx context.Context, g coordinator.Group, decide program.Typed) (participant.Decided, error) {
 	for n := 0; ; n++ {
 		o, err := d.groups.Operate(ctx, g, decide)
 		switch {
 		case errors.Is(err, ErrGone):
-			return none, nil
+			return participant.Decided{}, nil
 		case (errors.Is(err, order.ErrOverloaded) || errors.Is(err, order.ErrOutcomeUnknown)) && pause(ctx, n):
 			continue
 		case err != nil:
-			return none, fmt.Errorf("group %s has not confirmed the decision: %w", g.Name, err)
+			return participant.Decided{}, fmt.Errorf("group %s has not confirmed the decision: %w", g.Name, err)
 		case !o.Committed:
-			return none, fmt.Errorf("group %s has not applied the decision: %s", g.Name, o.Code)
+			return participant.Decided{}, fmt.Errorf("group %s has not applied the decision: %s", g.Name, o.Code)
 		}
 		return participant.ParseDecided(o.Result)
 	}

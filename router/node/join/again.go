@@ -3,7 +3,6 @@ package join
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"time"
 
 	"lockstep/router/node/monitor"
@@ -47,12 +46,9 @@ func (jn *Joiner) rejoin(member txlog.NodeID) error {
 	if err != nil {
 		return err
 	}
-	var answer joinAnswer
-	if err := json.Unmarshal(raw, &answer); err != nil {
-		return fmt.Errorf("the member's answer can't be read: %w", err)
-	}
-	if answer.Refused != "" {
-		return fmt.Errorf("%w: %s", ErrRefused, answer.Refused)
+	answer, err := readAnswer(raw)
+	if err != nil {
+		return err
 	}
 	jn.learn(answer.Nodes)
 	jn.Monitor.NoteEntitlement(monitor.Entitlement{Replica: answer.Replica, Catalog: answer.Catalog, Shard: answer.Shard})

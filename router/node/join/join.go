@@ -196,12 +196,9 @@ func (jn *Joiner) askToJoin(ctx context.Context, addr string) (joinAnswer, error
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	var answer joinAnswer
-	if err := json.Unmarshal(raw, &answer); err != nil {
-		return joinAnswer{}, fmt.Errorf("the member's answer can't be read: %w", err)
-	}
-	if answer.Refused != "" {
-		return joinAnswer{}, fmt.Errorf("%w: %s", ErrRefused, answer.Refused)
+	answer, err := readAnswer(raw)
+	if err != nil {
+		return joinAnswer{}, err
 	}
 	switch {
 	case answer.Alone && answer.Begins && from < uint64(jn.Self.ID):
@@ -210,6 +207,18 @@ func (jn *Joiner) askToJoin(ctx context.Context, addr string) (joinAnswer, error
 		return joinAnswer{}, errAlone
 	}
 	jn.Peers.Learn(from, addr)
+	return answer, nil
+}
+
+// readAnswer decodes a member's answer. A refusal is an error.
+func readAnswer(raw []byte) (joinAnswer, error) {
+	var answer joinAnswer
+	if err := json.Unmarshal(raw, &answer); err != nil {
+		return joinAnswer{}, fmt.Errorf("the member's answer can't be read: %w", err)
+	}
+	if answer.Refused != "" {
+		return joinAnswer{}, fmt.Errorf("%w: %s", ErrRefused, answer.Refused)
+	}
 	return answer, nil
 }
 

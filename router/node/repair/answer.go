@@ -9,6 +9,8 @@ import (
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
+	"lockstep/engine/partition"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 )
@@ -52,6 +54,8 @@ type inquiry struct {
 	Kept []uint64 `json:"kept"`
 	// Until has the last lost revision for those of Kept after which more than skipped may be lost.
 	Until map[uint64]uint64 `json:"until,omitempty"`
+	// Revision is one that the group has reached since. Released nodes leave it out.
+	Revision uint64 `json:"revision,omitempty"`
 	// After is the Next of the previous page.
 	After string `json:"after,omitempty"`
 	// Outvoted means that the group has lost the revisions without a recovery, and has used them again.
@@ -66,17 +70,21 @@ type inquiry struct {
 type page struct {
 	Manifests [][]byte `json:"manifests"`
 	Next      string   `json:"next,omitempty"`
-	// Undecided has the attempts that this group coordinates and that may yet commit with a lost part.
+	// Undecided has the attempts that may yet commit with a lost part or a lost record.
 	Undecided []string `json:"undecided,omitempty"`
+	// Doubted has the ids of those among them that the asking group has coordinated.
+	Doubted []entry.ID `json:"doubted,omitempty"`
 	// Unfenced says why the group couldn't raise its fence. It must then be asked again.
 	Unfenced string `json:"unfenced,omitempty"`
 }
 
 func (in *inquiry) mayLackPart(p coordinator.Part) bool {
 	return p.Group == in.Group && slices.ContainsFunc(in.Kept, func(kept uint64) bool {
-		return kept < p.PreparedAt && p.PreparedAt <= max(kept+skipped, in.Until[kept])
+		return kept < p.PreparedAt && p.PreparedAt <= in.lastLostAfter(kept)
 	})
 }
+
+func (in *inquiry) lastLostAfter(kept uint64) uint64 { return max(kept+skipped, in.Until[kept]) }
 
 func (in *inquiry) mayLackRecord(r *coordinator.Record) bool {
 	isBeforeTheLoss := r.Incarnation < in.Incarnation || in.Outvoted
@@ -115,7 +123,7 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 	// A new incarnation stops the recovered group's own attempts. Those of an outvoted copy's time have ended long ago.
 	needsFence := group != in.Group.Name && !in.Outvoted
 	if in.After == "" && needsFence {
-		if err := fence(ctx, c); err != nil { // a group that takes no writes still knows its commits
+		if err := fence(ctx, c, &in); err != nil { // a group that takes no writes still knows its commits
 			p.Unfenced = err.Error()
 		}
 	}
@@ -124,32 +132,77 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 		return p, err
 	}
 	defer v.Close()
-	open, err := v.Coordinated()
-	if err != nil {
-		return p, err
-	}
-	for _, r := range open {
-		switch {
-		case in.After != "":
-		case in.concerns(r):
-			p.Manifests = append(p.Manifests, r.Encode())
-		case r.Status == coordinator.Preparing && r.FirstPart(in.Group) >= 0: // the commit of a hold checks the parts itself
-			p.Undecided = append(p.Undecided, r.Attempt)
+	if in.After == "" {
+		err = p.addOpenRecords(&in, v)
+		if needsFence { // what the former incarnations have begun may still be decided
+			err = errors.Join(err, p.addPreparedParts(&in, v))
+		}
+		if err != nil {
+			return p, err
 		}
 	}
 	err = p.fill(ctx, in, v.Receipts)
 	return p, err
 }
 
+// addOpenRecords adds what the answering group coordinates.
+func (p *page) addOpenRecords(in *inquiry, v *partition.View) error {
+	open, err := v.Coordinated()
+	for _, r := range open {
+		switch {
+		case in.concerns(r):
+			p.Manifests = append(p.Manifests, r.Encode())
+		case in.mayYetConcern(r):
+			p.Undecided = append(p.Undecided, r.Attempt)
+		}
+	}
+	return err
+}
+
+// mayYetConcern reports whether another group's open attempt may commit with a lost part.
+func (in *inquiry) mayYetConcern(r *coordinator.Record) bool {
+	switch r.Status {
+	case coordinator.Preparing:
+		return r.FirstPart(in.Group) >= 0
+	case coordinator.Prepared: // its commit checks the parts, but perhaps with the former majority
+		return !in.Outvoted && slices.ContainsFunc(r.Parts, in.mayLackPart)
+	}
+	return false
+}
+
+// addPreparedParts adds the attempts that wait in the answering group for a former incarnation of the asking one.
+func (p *page) addPreparedParts(in *inquiry, v *partition.View) error {
+	prepared, err := v.Prepared()
+	if err != nil {
+		return err
+	}
+	for _, part := range prepared {
+		r, err := coordinator.Decode(part.Note)
+		if err != nil {
+			return err
+		}
+		if in.mayLackRecord(r) {
+			p.Undecided = append(p.Undecided, r.Attempt)
+			p.Doubted = append(p.Doubted, r.ID)
+		}
+	}
+	return nil
+}
+
 // fence stops the attempts that have no record yet. One of them could conclude with a lost part
-// after the search, and the group that has lost it would never ask.
-func fence(ctx context.Context, c *replica.Replica) error {
+// after the search, and the group that has lost it would never ask. The ban does the same for later attempts.
+func fence(ctx context.Context, c *replica.Replica, in *inquiry) error {
 	if err := c.CatchUp(ctx); err != nil {
 		return err
 	}
 	at := c.State.Position()
 	if at.Format < coordinator.ConcludeFormat || c.State.Compiled() == nil {
 		return nil
+	}
+	if at.Format >= coordinator.BanFormat {
+		if _, err := c.Operate(ctx, in.ban().Operation()); err != nil {
+			return err
+		}
 	}
 	_, err := c.Operate(ctx, coordinator.Fence(at.Revision, at.Incarnation))
 	return err

@@ -7,6 +7,8 @@
 // again the commits that it coordinated, and lists the parts that it has lost in its own log. Until
 // a group has answered, no new transaction with it is coordinated here: it might be a repetition.
 //
+// Each group that answers bans the former incarnations, whose nodes may still run (ban.go).
+//
 // A group also loses entries if a copy is outvoted. The node that keeps that copy starts the same search (outvoted.go).
 //
 // An operator applies or discards each lost part (missing.go). Package driver ends the

@@ -20,6 +20,8 @@ type Repairer struct {
 	Catalog  Catalog
 	Replicas Replicas
 	Remote   Remote
+	// CatchUpCatalog returns when the catalog has every acknowledged change.
+	CatchUpCatalog func(context.Context) error
 }
 
 // Catalog is implemented by catalog.Store.

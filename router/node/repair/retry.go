@@ -52,14 +52,29 @@ func (rp *Repairer) withdrawIfAborted(ctx context.Context, g coordinator.Group, 
 	if err != nil || decided.Status != participant.Aborted {
 		return false, err
 	}
-	// A loss is listed only once. So it is reported first, or else a later delivery would list it.
-	loss := driver.LossOf(r, driver.PartsIn(g, r))
-	report := participant.Report{Losses: []participant.Loss{loss}}
-	discard := participant.Repair{Revision: loss.Revision}
-	for _, op := range []program.Typed{report.Operation(), discard.Operation()} {
-		if _, err := rp.Groups.Operate(ctx, g, op); err != nil {
-			return false, err
+	return true, rp.withdraw(ctx, g, driver.LossOf(r, driver.PartsIn(g, r)))
+}
+
+// withdraw makes sure that a group doesn't list a loss, now or after a later delivery.
+func (rp *Repairer) withdraw(ctx context.Context, g coordinator.Group, loss participant.Loss) error {
+	at, err := rp.Groups.Position(ctx, g)
+	if err != nil {
+		return err
+	}
+	steps := []program.Typed{loss.Withdrawal()}
+	if at.Format < participant.WithdrawFormat { // a loss is listed only once, so this has the same effect
+		report := participant.Report{Losses: []participant.Loss{loss}}
+		discard := participant.Repair{Revision: loss.Revision}
+		steps = []program.Typed{report.Operation(), discard.Operation()}
+	}
+	for _, step := range steps {
+		o, err := rp.Groups.Operate(ctx, g, step)
+		if err != nil {
+			return err
+		}
+		if !o.Committed && o.Code != participant.CodeRepaired {
+			return fmt.Errorf("it has not withdrawn the part of %s: %s", loss.ID.Key, o.Code)
 		}
 	}
-	return true, nil
+	return nil
 }

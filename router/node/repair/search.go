@@ -12,6 +12,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/router/across/driver"
@@ -30,6 +31,8 @@ const (
 	// The pause after an incomplete search doubles from watchPause to maxSearchPause.
 	watchPause     = 500 * time.Millisecond
 	maxSearchPause = 30 * time.Second
+	// maxHoldPause is the longest time between two searches that wait for a held transaction.
+	maxHoldPause = 8 * time.Second
 )
 
 // errUnfenced means that a group has told all its commits, but that more may follow with a lost part.
@@ -39,6 +42,7 @@ var errUnfenced = errors.New("it can't stop its running attempts")
 type progress struct {
 	done    atomic.Bool
 	heard   sync.Map // the names of the groups that have answered
+	doubted sync.Map // the ids that were in page.Doubted
 	missing atomic.Pointer[api.Doubts]
 }
 
@@ -49,6 +53,7 @@ func (rp *Repairer) Watch(c *replica.Replica) {
 		return
 	}
 	rp.Self.GoUnlessStopping(func() { rp.watchMissing(c) })
+	rp.Self.GoUnlessStopping(func() { rp.watchBans(c) })
 	if g, ok := rp.Catalog.Current().Group(c.Group); ok && g.Origin == nil {
 		return
 	}
@@ -77,18 +82,50 @@ func (rp *Repairer) Run(ctx context.Context, t *driver.Transaction) (*coordinato
 	}
 	in, err := rp.pending(c)
 	for i := 0; in != nil && err == nil && i < len(t.Parts); i++ {
-		name := t.Parts[i].Group
-		_, heard := replica.Local[progress](c).heard.Load(name)
-		if _, exists := rp.Catalog.Current().Group(name); exists && !heard {
-			if _, err = rp.search(ctx, c, name, *in); errors.Is(err, errUnfenced) {
-				err = nil // its attempts have none of this group's ids
-			}
-		}
+		err = rp.searchForID(ctx, c, t.Parts[i].Group, *in, t.ID)
 	}
 	if err != nil {
 		return nil, &api.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the group was recovered, and must first ask the others what it has lost: %v", err)}
 	}
 	return rp.Driver.Run(ctx, t)
+}
+
+// searchForID returns when no commit of an id is unknown that another group has, or may yet get from a former incarnation.
+func (rp *Repairer) searchForID(ctx context.Context, c *replica.Replica, group string, in inquiry, id entry.ID) error {
+	if _, exists := rp.Catalog.Current().Group(group); !exists {
+		return nil
+	}
+	if _, heard := replica.Local[progress](c).heard.Load(group); !heard {
+		if _, err := rp.search(ctx, c, group, in); ignoreUnfenced(err) != nil {
+			return err
+		}
+	}
+	if doubted, err := isDoubted(c, id); !doubted || err != nil {
+		return err
+	}
+	return ignoreUnfenced(rp.searchDecided(ctx, c, group, in))
+}
+
+// ignoreUnfenced is for a search for ids. The other group's own attempts have none of this group's.
+func ignoreUnfenced(err error) error {
+	if errors.Is(err, errUnfenced) {
+		return nil
+	}
+	return err
+}
+
+// isDoubted reports whether another group had a prepared part of an id of which this group has no record.
+func isDoubted(c *replica.Replica, id entry.ID) (bool, error) {
+	if _, doubted := replica.Local[progress](c).doubted.Load(id); !doubted {
+		return false, nil
+	}
+	v, err := c.State.View()
+	if err != nil {
+		return false, err
+	}
+	defer v.Close()
+	known, err := v.Across(id)
+	return known == nil, err
 }
 
 // pending returns what a group has yet to ask the others, or nil.
@@ -111,7 +148,13 @@ func (rp *Repairer) pending(c *replica.Replica) (*inquiry, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := &inquiry{Group: across.Identity(g), Incarnation: g.Incarnation, Kept: cat.KeptAfter(g, searched), Until: cat.LongGaps(g.Name)}
+	in := &inquiry{
+		Group:       across.Identity(g),
+		Incarnation: g.Incarnation,
+		Revision:    v.Position().Revision,
+		Kept:        cat.KeptAfter(g, searched),
+		Until:       cat.LongGaps(g.Name),
+	}
 	if len(in.Kept) == 0 || len(cat.Groups) < 2 || at.Format < engine.FormatServices {
 		state.done.Store(true)
 		return nil, nil
@@ -157,8 +200,8 @@ func (rp *Repairer) searchDecided(ctx context.Context, c *replica.Replica, group
 	ctx, cancel := context.WithTimeout(ctx, searchWait)
 	defer cancel()
 	waiting, err := rp.search(ctx, c, group, in)
-	for err == nil && len(waiting) > 0 {
-		process.Sleep(ctx, settleWait)
+	for pause := watchPause; err == nil && len(waiting) > 0; pause = min(2*pause, maxHoldPause) {
+		process.Sleep(ctx, pause)
 		var still []string
 		still, err = rp.search(ctx, c, group, in)
 		waiting = slices.DeleteFunc(waiting, func(attempt string) bool { return !slices.Contains(still, attempt) })
@@ -179,6 +222,9 @@ func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string
 			unfenced = fmt.Errorf("ask group %s: %w: %s", group, errUnfenced, p.Unfenced)
 		}
 		undecided = append(undecided, p.Undecided...)
+		for _, id := range p.Doubted {
+			replica.Local[progress](c).doubted.Store(id, true)
+		}
 		for manifests := range slices.Chunk(p.Manifests, maxTakers) {
 			if err := rp.takeAll(ctx, c, &in, manifests); err != nil {
 				return nil, err
@@ -239,8 +285,11 @@ func (in *inquiry) hasForgotten(r, known *coordinator.Record) bool {
 func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r, known *coordinator.Record) error {
 	if in.Outvoted {
 		in.heard.Store(r.Attempt, true)
-	} else if isSettled, err := rp.settleRetry(ctx, r, known); isSettled || err != nil {
-		return err
+	} else {
+		isSettled, err := rp.settleRetry(ctx, r, known)
+		if isSettled || err != nil {
+			return err
+		}
 	}
 	if in.mayLackParts(r) {
 		if err := reportLoss(ctx, c, in, r); err != nil {
@@ -282,7 +331,7 @@ func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordin
 // groupMemory is implemented by partition.View.
 type groupMemory interface {
 	ReceiptsSince() uint64
-	WasReported(revision uint64) (bool, error)
+	WasReported(participant.Loss) (bool, error)
 }
 
 // unlistedParts is lostParts, unless a search with more receipts has listed these parts together with an earlier one.
@@ -293,7 +342,7 @@ func (in *inquiry) unlistedParts(group groupMemory, r *coordinator.Record, decid
 	if !isGuess {
 		return lost, nil
 	}
-	listed, err := group.WasReported(own[0].PreparedAt)
+	listed, err := group.WasReported(driver.LossOf(r, own))
 	if listed || err != nil {
 		return nil, err
 	}

@@ -88,8 +88,8 @@ func TestARecoveryListsAllPartsThatWereOutvoted(t *testing.T) {
 // memory is a group's first revision with a receipt, and the revision of a loss that it has listed.
 type memory struct{ since, reported uint64 }
 
-func (m memory) ReceiptsSince() uint64                     { return m.since }
-func (m memory) WasReported(revision uint64) (bool, error) { return revision == m.reported, nil }
+func (m memory) ReceiptsSince() uint64                        { return m.since }
+func (m memory) WasReported(l participant.Loss) (bool, error) { return l.Revision == m.reported, nil }
 
 // That search is repeated when the receipts no longer tell about the first part.
 func TestARepeatedSearchListsNoPartAgain(t *testing.T) {

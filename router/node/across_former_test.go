@@ -1,0 +1,80 @@
+package node_test
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
+	"lockstep/router/across/driver"
+)
+
+// These tests speak for the former majority of the recovered group eu, which has kept running.
+
+func TestSlowAFormerMajorityCommitsWithNobody(t *testing.T) {
+	simulate(t, testAFormerMajorityCommitsWithNobody)
+}
+
+func testAFormerMajorityCommitsWithNobody(t *testing.T) {
+	v := newRevival(t, "eu")
+	v.n1.must("POST", inEU+"/a/commit", "")
+	v.recover()
+	v.missing("eu")
+	groups := v.n1.Groups()
+
+	late := v.record.Clone()
+	late.ID, late.Attempt = entry.ID{Key: "late"}, "late"
+	vote, err := groups.Prepare(t.Context(), v.us, &driver.Prepare{
+		Prepare:  participant.Prepare{Attempt: late.Attempt, Index: 1, ID: late.ID, Note: late.Encode()},
+		Document: late.Parts[1].Document,
+	})
+	if err != nil || vote.Outcome.Code != participant.CodeDecided {
+		t.Errorf("a prepare for the former coordinator gets %+v, %v", vote.Outcome, err)
+	}
+
+	at, err := groups.Position(t.Context(), v.us)
+	if err != nil {
+		t.Fatal(err)
+	}
+	late.Coordinator, late.Revision, late.Parts = v.us, at.Revision, late.Parts[:1]
+	late.Parts[0].PreparedAt += 100 // in the history that eu has lost
+	if o, err := groups.Operate(t.Context(), v.us, coordinator.Begin(late)); err != nil || !o.Committed {
+		t.Fatalf("the begin gets %+v, %v", o, err)
+	}
+	if o, err := groups.Operate(t.Context(), v.us, coordinator.Commit(late, 0)); err != nil || o.Code != coordinator.CodeStale {
+		t.Errorf("a commit with the former participant gets %+v, %v", o, err)
+	}
+}
+
+func TestSlowASearchWaitsForWhatAFormerMajorityHolds(t *testing.T) {
+	simulate(t, testASearchWaitsForWhatAFormerMajorityHolds)
+}
+
+func testASearchWaitsForWhatAFormerMajorityHolds(t *testing.T) {
+	v := newRevival(t, "asia")
+	v.recover()
+	<-time.After(10 * time.Second) // simulated; a search takes far less
+	v.n1.answerHas("", "/v1/groups/eu/repair", `"searching"`)
+
+	commit := v.record.Clone()
+	commit.Status = coordinator.Committed
+	v.tellUS(commit.Decision().Operation())
+	v.missing("eu")
+	v.isPaidOnce("asia")
+}
+
+// The catalog can lose a recovery whose search has ended.
+func TestSlowABanEndsWithoutItsRecovery(t *testing.T) { simulate(t, testABanEndsWithoutItsRecovery) }
+
+func testABanEndsWithoutItsRecovery(t *testing.T) {
+	v := newRevival(t, "eu")
+	v.n1.must("POST", inEU+"/a/abort", "")
+	v.tellUS(coordinator.Ban{Group: v.record.Coordinator, Incarnation: 1, Revision: 1_000_000}.Operation())
+	again := `{"id": "again", "parts": [{"group": "us", "procedure": "deposit", "params": {"id": "a", "amount": 1}}]}`
+	banned := time.Now()
+	v.n1.must("POST", inEU, again)
+	if waited := time.Since(banned); waited < 10*time.Second {
+		t.Errorf("the ban has ended after %v", waited)
+	}
+}
