@@ -101,10 +101,20 @@ func withdrawLoss(records overlayRecords, l participant.Loss, mark string) error
 	if err != nil {
 		return err
 	}
-	if wasReported {
-		records.Set(lossKey(revision), nil)
-	} else {
+	if !wasReported {
 		records.Set(reportedKey(revision), []byte(mark))
+		return nil
+	}
+	stored, err := records.Get(lossKey(revision))
+	if stored == nil {
+		return err
+	}
+	var listed participant.Loss
+	if err := participant.Decode(stored, &listed); err != nil {
+		return err
+	}
+	if listed.ID == l.ID && listed.Coordinator == l.Coordinator { // the mark anyLoss doesn't tell
+		records.Set(lossKey(revision), nil)
 	}
 	return nil
 }

@@ -1345,7 +1345,7 @@ paths:
                 required: [missing]
                 properties:
                   more: {type: integer, format: int64, description: How many are not listed}
-                  searching: {type: boolean, description: Some groups have not answered yet or take no writes}
+                  searching: {type: boolean, description: "Some groups have not answered yet, take no writes, or wait for a held transaction"}
                   missing:
                     type: array
                     items:

@@ -19,13 +19,23 @@ func makeBans(t testing.TB) *primary {
 	if p.operate(coordinator.Ban{Group: other, Incarnation: 1}.Operation()).Revision != 0 {
 		t.Error("an earlier format has executed a ban")
 	}
+	early := participant.Loss{Revision: 1, ID: entry.ID{Key: "early"}}
+	p.operate(participant.Report{Losses: []participant.Loss{early}}.Operation())
 	p.raise(engine.FormatTenants)
+	p.operate(participant.Loss{Revision: early.Revision, ID: entry.ID{Key: "mistaken"}}.Withdrawal())
+	p.expect(p.operate(participant.Repair{Revision: early.Revision}.Operation()), passes)
+
+	var ban coordinator.Ban
 	for i := range 60 {
-		ban := coordinator.Ban{Group: other, Incarnation: p.rng.Uint64N(3), Revision: p.rng.Uint64N(3)}
+		sent := coordinator.Ban{Group: other, Incarnation: p.rng.Uint64N(3), Revision: p.rng.Uint64N(3)}
 		if p.rng.IntN(5) == 0 {
-			ban.Group.Shard++ // a namesake
+			sent.Group.Shard++ // a namesake
 		}
-		p.expect(p.operate(ban.Operation()), passes)
+		p.expect(p.operate(sent.Operation()), passes)
+		isOutdated := sent.Group == ban.Group && sent.Incarnation > 0 && sent.Incarnation < ban.Incarnation
+		if !isOutdated {
+			ban = sent
+		}
 		isInForce := ban.Group == other && ban.Incarnation > 0
 
 		p.prepareForIncarnation1(i, isInForce && ban.Incarnation > 1)

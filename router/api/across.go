@@ -52,7 +52,7 @@ type MissingParts struct {
 	Missing []MissingPart `json:"missing"`
 	// More counts those that are not listed.
 	More int `json:"more,omitempty"`
-	// Searching means that some groups have not answered yet or take no writes.
+	// Searching means that some groups have not answered yet, take no writes, or wait for a held transaction.
 	Searching bool `json:"searching,omitempty"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/program"
 	"lockstep/router/across/driver"
 )
 
@@ -62,6 +63,46 @@ func testASearchWaitsForWhatAFormerMajorityHolds(t *testing.T) {
 	v.tellUS(commit.Decision().Operation())
 	v.missing("eu")
 	v.isPaidOnce("asia")
+}
+
+// Only us will have a receipt, and it is asked before the coordinating group.
+func TestSlowASearchFindsWhatCommitsWhileItWaits(t *testing.T) {
+	simulate(t, testASearchFindsWhatCommitsWhileItWaits)
+}
+
+func testASearchFindsWhatCommitsWhileItWaits(t *testing.T) {
+	v := newRevival(t, "eu")
+	v.n1.must("POST", inEU+"/a/abort", "")
+	v.n1.createBank("west", `"n1"`)
+	groups := v.n1.Groups()
+	west, _ := groups.Find(t.Context(), "west")
+	operate := func(op program.Typed) {
+		t.Helper()
+		if o, err := groups.Operate(t.Context(), west, op); err != nil || !o.Committed {
+			t.Fatalf("%s gets %+v, %v", op.Source, o, err)
+		}
+	}
+	r := v.record.Clone()
+	r.Coordinator, r.Attempt = west, "held"
+	r.Parts[0].PreparedAt += 100 // in the history that eu loses
+	operate(coordinator.Begin(r))
+	vote, err := groups.Prepare(t.Context(), v.us, &driver.Prepare{
+		Prepare:  participant.Prepare{Attempt: r.Attempt, Index: 1, ID: r.ID, Note: r.Encode()},
+		Document: r.Parts[1].Document,
+	})
+	if err != nil || !vote.Outcome.Committed {
+		t.Fatalf("the prepare gets %+v, %v", vote.Outcome, err)
+	}
+	operate(coordinator.Hold(r, coordinator.MaxHoldMillis))
+
+	v.recover()
+	<-time.After(10 * time.Second) // simulated; the search waits now
+	r.Status = coordinator.Committed
+	operate(coordinator.Commit(r, 0))
+	v.tellUS(r.Decision().Operation())
+	operate(coordinator.Finish([]*coordinator.Record{r}))
+	v.repair("eu")
+	v.isPaidOnce("eu")
 }
 
 // The catalog can lose a recovery whose search has ended.

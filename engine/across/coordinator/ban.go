@@ -17,11 +17,11 @@ type Ban struct {
 	Group Group
 	// Incarnation is the first one that may coordinate. 0 lifts the ban.
 	Incarnation uint64
-	// Revision is the last one that an earlier incarnation may have given to a part.
+	// Revision is the last one that an earlier incarnation may have given to a part. No part up to it commits.
 	Revision uint64
 }
 
-// Operation returns the request in the form for the log. It replaces an earlier ban of that group.
+// Operation returns the request in the form for the log. It replaces the group's ban, unless that is from a later incarnation.
 func (b Ban) Operation() program.Typed {
 	var c record.Codec
 	b.fields(&c)
@@ -55,6 +55,10 @@ func (c *Coordinator) ban(request []byte) error {
 	var b Ban
 	if !record.Decode(request, record.Unsigned, b.fields) {
 		return refuse(program.CodeInvalid)
+	}
+	isLater := func(old Ban) bool { return old.Group == b.Group && old.Incarnation > b.Incarnation }
+	if b.Incarnation > 0 && slices.ContainsFunc(c.bans, isLater) {
+		return nil // the sender is banned itself
 	}
 	bans := slices.DeleteFunc(c.bans, func(old Ban) bool { return old.Group.Name == b.Group.Name })
 	if b.Incarnation > 0 {

@@ -56,6 +56,8 @@ type inquiry struct {
 	Until map[uint64]uint64 `json:"until,omitempty"`
 	// Revision is one that the group has reached since. Released nodes leave it out.
 	Revision uint64 `json:"revision,omitempty"`
+	// Fenced means that an earlier question has raised the fence and stored the ban.
+	Fenced bool `json:"fenced,omitempty"`
 	// After is the Next of the previous page.
 	After string `json:"after,omitempty"`
 	// Outvoted means that the group has lost the revisions without a recovery, and has used them again.
@@ -74,7 +76,7 @@ type page struct {
 	Undecided []string `json:"undecided,omitempty"`
 	// Doubted has the ids of those among them that the asking group has coordinated.
 	Doubted []entry.ID `json:"doubted,omitempty"`
-	// Unfenced says why the group couldn't raise its fence. It must then be asked again.
+	// Unfenced says why the group couldn't raise its fence or store the ban. It must then be asked again.
 	Unfenced string `json:"unfenced,omitempty"`
 }
 
@@ -122,8 +124,8 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 	}
 	// A new incarnation stops the recovered group's own attempts. Those of an outvoted copy's time have ended long ago.
 	needsFence := group != in.Group.Name && !in.Outvoted
-	if in.After == "" && needsFence {
-		if err := fence(ctx, c, &in); err != nil { // a group that takes no writes still knows its commits
+	if in.After == "" && needsFence && !in.Fenced {
+		if err := fenceAndBan(ctx, c, &in); err != nil { // a group that takes no writes still knows its commits
 			p.Unfenced = err.Error()
 		}
 	}
@@ -189,9 +191,9 @@ func (p *page) addPreparedParts(in *inquiry, v *partition.View) error {
 	return nil
 }
 
-// fence stops the attempts that have no record yet. One of them could conclude with a lost part
-// after the search, and the group that has lost it would never ask. The ban does the same for later attempts.
-func fence(ctx context.Context, c *replica.Replica, in *inquiry) error {
+// fenceAndBan stops attempts that could commit with a lost part after the search, when the group that has lost it
+// would never ask. The fence stops those that have no record yet. The ban stops later ones with the former majority.
+func fenceAndBan(ctx context.Context, c *replica.Replica, in *inquiry) error {
 	if err := c.CatchUp(ctx); err != nil {
 		return err
 	}

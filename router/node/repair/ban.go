@@ -26,7 +26,7 @@ func (in *inquiry) ban() coordinator.Ban {
 	for _, kept := range in.Kept {
 		lastLost = max(lastLost, in.lastLostAfter(kept))
 	}
-	// Whatever the plans say, the group's next revision is not banned.
+	// lastLost is an estimate from the catalog. A ban above the present revision would refuse new parts.
 	return coordinator.Ban{Group: in.Group, Incarnation: in.Incarnation, Revision: min(lastLost, in.Revision)}
 }
 

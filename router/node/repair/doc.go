@@ -4,8 +4,8 @@
 //
 // A recovery can lose the end of a group's log, but the other groups keep a manifest of each commit
 // as long as they keep ids. So the recovered group asks them all (search.go, answer.go). It records
-// again the commits that it coordinated, and lists the parts that it has lost in its own log. Until
-// a group has answered, no new transaction with it is coordinated here: it might be a repetition.
+// again the commits that it coordinated, and lists the parts that it has lost in its own log (take.go).
+// Until a group has answered, no new transaction with it is coordinated here: it might be a repetition.
 //
 // Each group that answers bans the former incarnations, whose nodes may still run (ban.go).
 //

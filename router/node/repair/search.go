@@ -13,14 +13,13 @@ import (
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
-	"lockstep/engine/partition"
-	"lockstep/engine/program"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -41,8 +40,7 @@ var errUnfenced = errors.New("it can't stop its running attempts")
 // progress is what a replica knows of its group's search. Each recovery opens a new replica.
 type progress struct {
 	done    atomic.Bool
-	heard   sync.Map // the names of the groups that have answered
-	doubted sync.Map // the ids that were in page.Doubted
+	heard   sync.Map // the last openAttempts of each group that has answered, by its name
 	missing atomic.Pointer[api.Doubts]
 }
 
@@ -90,42 +88,40 @@ func (rp *Repairer) Run(ctx context.Context, t *driver.Transaction) (*coordinato
 	return rp.Driver.Run(ctx, t)
 }
 
-// searchForID returns when no commit of an id is unknown that another group has, or may yet get from a former incarnation.
+// searchForID returns when this group knows whether another one has committed an id.
 func (rp *Repairer) searchForID(ctx context.Context, c *replica.Replica, group string, in inquiry, id entry.ID) error {
 	if _, exists := rp.Catalog.Current().Group(group); !exists {
 		return nil
 	}
-	if _, heard := replica.Local[progress](c).heard.Load(group); !heard {
-		if _, err := rp.search(ctx, c, group, in); ignoreUnfenced(err) != nil {
-			return err
-		}
-	}
-	if doubted, err := isDoubted(c, id); !doubted || err != nil {
-		return err
-	}
-	return ignoreUnfenced(rp.searchDecided(ctx, c, group, in))
-}
-
-// ignoreUnfenced is for a search for ids. The other group's own attempts have none of this group's.
-func ignoreUnfenced(err error) error {
-	if errors.Is(err, errUnfenced) {
+	last, heard := replica.Local[progress](c).heard.Load(group)
+	if heard && !slices.Contains(last.(openAttempts).doubted, id) {
 		return nil
 	}
-	return err
+	for {
+		open, err := rp.search(ctx, c, group, in)
+		if err != nil && !errors.Is(err, errUnfenced) { // a group that takes no writes still tells its commits
+			return err
+		}
+		if !slices.Contains(open.doubted, id) {
+			return nil
+		}
+		if known, err := hasRecord(c, id); known || err != nil {
+			return err // the driver continues that attempt
+		}
+		if !sleep.For(ctx, watchPause) {
+			return fmt.Errorf("an earlier attempt with this id is still undecided in group %s", group)
+		}
+	}
 }
 
-// isDoubted reports whether another group had a prepared part of an id of which this group has no record.
-func isDoubted(c *replica.Replica, id entry.ID) (bool, error) {
-	if _, doubted := replica.Local[progress](c).doubted.Load(id); !doubted {
-		return false, nil
-	}
+func hasRecord(c *replica.Replica, id entry.ID) (bool, error) {
 	v, err := c.State.View()
 	if err != nil {
 		return false, err
 	}
 	defer v.Close()
-	known, err := v.Across(id)
-	return known == nil, err
+	r, err := v.Across(id)
+	return r != nil, err
 }
 
 // pending returns what a group has yet to ask the others, or nil.
@@ -185,49 +181,83 @@ func (rp *Repairer) searchAll(c *replica.Replica) error {
 	return err
 }
 
-// searchEveryGroup asks the replica's own group too, which may have got a decide since its loss.
+// searchEveryGroup has three rounds. The first stops new attempts with a lost part, and the second waits for the open ones.
+// The third finds those that have committed meanwhile, perhaps only in a group that was asked before.
 func (rp *Repairer) searchEveryGroup(ctx context.Context, c *replica.Replica, in inquiry) (err error) {
-	for _, g := range rp.Catalog.Current().Groups {
-		if g.Name != c.Group {
-			err = errors.Join(err, rp.searchDecided(ctx, c, g.Name, in))
-		}
+	groups := rp.groupsToAsk(c)
+	waiting := map[string][]string{}
+	for _, group := range groups {
+		open, failed := rp.search(ctx, c, group, in)
+		waiting[group], err = open.undecided, errors.Join(err, failed)
 	}
-	return errors.Join(err, rp.searchDecided(ctx, c, c.Group, in))
-}
+	if err != nil {
+		return err
+	}
 
-// searchDecided searches a group until the attempts that were undecided at first have ended.
-func (rp *Repairer) searchDecided(ctx context.Context, c *replica.Replica, group string, in inquiry) error {
-	ctx, cancel := context.WithTimeout(ctx, searchWait)
-	defer cancel()
-	waiting, err := rp.search(ctx, c, group, in)
-	for pause := watchPause; err == nil && len(waiting) > 0; pause = min(2*pause, maxHoldPause) {
-		process.Sleep(ctx, pause)
-		var still []string
-		still, err = rp.search(ctx, c, group, in)
-		waiting = slices.DeleteFunc(waiting, func(attempt string) bool { return !slices.Contains(still, attempt) })
+	in.Fenced = true
+	for _, group := range groups {
+		err = errors.Join(err, rp.awaitDecisions(ctx, c, group, in, waiting[group]))
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, group := range groups {
+		_, failed := rp.search(ctx, c, group, in)
+		err = errors.Join(err, failed)
 	}
 	return err
 }
 
+// groupsToAsk ends with the replica's own group, which may have got a decide since its loss.
+func (rp *Repairer) groupsToAsk(c *replica.Replica) (names []string) {
+	for _, g := range rp.Catalog.Current().Groups {
+		if g.Name != c.Group {
+			names = append(names, g.Name)
+		}
+	}
+	return append(names, c.Group)
+}
+
+// awaitDecisions searches a group until some of its attempts have ended.
+func (rp *Repairer) awaitDecisions(ctx context.Context, c *replica.Replica, group string, in inquiry, waiting []string) error {
+	ctx, cancel := context.WithTimeout(ctx, searchWait)
+	defer cancel()
+	for pause := watchPause; len(waiting) > 0; pause = min(2*pause, maxHoldPause) {
+		process.Sleep(ctx, pause)
+		open, err := rp.search(ctx, c, group, in)
+		if err != nil {
+			return err
+		}
+		waiting = slices.DeleteFunc(waiting, func(attempt string) bool { return !slices.Contains(open.undecided, attempt) })
+	}
+	return nil
+}
+
+// openAttempts is what a group can't tell yet. The fields are those of a page.
+type openAttempts struct {
+	undecided []string
+	doubted   []entry.ID
+}
+
 // search takes in what one group knows. It may be repeated, also by several nodes at once.
-func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string, in inquiry) (undecided []string, err error) {
-	ctx = rp.Groups.Pin(ctx)
+func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string, in inquiry) (open openAttempts, err error) {
+	ctx, cancel := context.WithTimeout(rp.Groups.Pin(ctx), searchWait)
+	defer cancel()
 	var unfenced error
 	for {
 		p, err := rp.askManifests(ctx, group, in)
 		if err != nil {
-			return nil, fmt.Errorf("ask group %s: %w", group, err)
+			return open, fmt.Errorf("ask group %s: %w", group, err)
 		}
 		if p.Unfenced != "" {
 			unfenced = fmt.Errorf("ask group %s: %w: %s", group, errUnfenced, p.Unfenced)
 		}
-		undecided = append(undecided, p.Undecided...)
-		for _, id := range p.Doubted {
-			replica.Local[progress](c).doubted.Store(id, true)
-		}
+		open.undecided = append(open.undecided, p.Undecided...)
+		open.doubted = append(open.doubted, p.Doubted...)
 		for manifests := range slices.Chunk(p.Manifests, maxTakers) {
 			if err := rp.takeAll(ctx, c, &in, manifests); err != nil {
-				return nil, err
+				return open, err
 			}
 		}
 		if p.Next == "" {
@@ -235,154 +265,9 @@ func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string
 		}
 		in.After = p.Next
 	}
-	if !in.Outvoted { // that search leaves out what a recovery has lost
-		replica.Local[progress](c).heard.Store(group, true)
+	isComplete := unfenced == nil && !in.Outvoted // that search leaves out what a recovery has lost
+	if isComplete {
+		replica.Local[progress](c).heard.Store(group, open)
 	}
-	return undecided, unfenced
-}
-
-func (rp *Repairer) takeAll(ctx context.Context, c *replica.Replica, in *inquiry, manifests [][]byte) error {
-	v, err := freshView(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer v.Close()
-	errs := make([]error, len(manifests))
-	var takers sync.WaitGroup
-	for i, manifest := range manifests {
-		r, known, err := in.read(v, manifest)
-		if errs[i] = err; err == nil {
-			takers.Go(func() { errs[i] = rp.take(ctx, c, in, r, known) })
-		}
-	}
-	takers.Wait()
-	return errors.Join(errs...)
-}
-
-// read decodes a manifest. If the group may have lost that record, it also returns the one that it has for the id, or nil.
-func (in *inquiry) read(v *partition.View, manifest []byte) (r, known *coordinator.Record, err error) {
-	if r, err = coordinator.Decode(manifest); err != nil || !in.mayLackRecord(r) {
-		return r, nil, err
-	}
-	known, err = v.Across(r.ID)
-	return r, known, err
-}
-
-// hasForgotten reports whether the group coordinated a commit, but must adopt it again.
-func (in *inquiry) hasForgotten(r, known *coordinator.Record) bool {
-	switch {
-	case !in.mayLackRecord(r):
-		return false
-	case known == nil || !known.Status.Decided():
-		return true
-	case known.Attempt == r.Attempt:
-		return known.Status != coordinator.Committed // the end of a recovered log can have an abort that never took effect
-	}
-	return in.Outvoted // a recovered group asks the others before it uses an id again
-}
-
-// take restores what it can of a commit, and lists the rest as missing.
-func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r, known *coordinator.Record) error {
-	if in.Outvoted {
-		in.heard.Store(r.Attempt, true)
-	} else {
-		isSettled, err := rp.settleRetry(ctx, r, known)
-		if isSettled || err != nil {
-			return err
-		}
-	}
-	if in.mayLackParts(r) {
-		if err := reportLoss(ctx, c, in, r); err != nil {
-			return err
-		}
-	}
-	if !in.hasForgotten(r, known) {
-		return nil
-	}
-	return rp.Adopt(ctx, r, in.Incarnation)
-}
-
-// reportLoss repeats the decide, whose answer says how many of the group's parts have survived.
-func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordinator.Record) error {
-	o, err := c.Operate(ctx, r.Decision().Operation())
-	if err != nil {
-		return err
-	}
-	decided, err := participant.ParseDecided(o.Result)
-	if err != nil {
-		return err
-	}
-	v, err := c.State.View() // after the decide, because a receipt may have expired just before it
-	if err != nil {
-		return err
-	}
-	lost, err := in.unlistedParts(v, r, decided)
-	v.Close()
-	if err != nil {
-		return err
-	}
-	loss := driver.LossOf(r, lost)
-	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
-		_, err = c.Operate(ctx, participant.Report{Losses: []participant.Loss{loss}}.Operation())
-	}
-	return err
-}
-
-// groupMemory is implemented by partition.View.
-type groupMemory interface {
-	ReceiptsSince() uint64
-	WasReported(participant.Loss) (bool, error)
-}
-
-// unlistedParts is lostParts, unless a search with more receipts has listed these parts together with an earlier one.
-func (in *inquiry) unlistedParts(group groupMemory, r *coordinator.Record, decided participant.Decided) ([]coordinator.Part, error) {
-	own := driver.PartsIn(in.Group, r)
-	lost := in.lostParts(r, decided, group.ReceiptsSince())
-	isGuess := decided.Status == participant.Missing && len(lost) > 0 && len(lost) < len(own)
-	if !isGuess {
-		return lost, nil
-	}
-	listed, err := group.WasReported(driver.LossOf(r, own))
-	if listed || err != nil {
-		return nil, err
-	}
-	return lost, nil
-}
-
-// lostParts returns the group's parts of a commit that it has not applied.
-func (in *inquiry) lostParts(r *coordinator.Record, decided participant.Decided, receiptsSince uint64) []coordinator.Part {
-	own := driver.PartsIn(in.Group, r)
-	switch decided.Status {
-	case participant.Committed:
-		return own[min(decided.Parts, len(own)):]
-	case participant.Missing:
-		return in.partsWithoutReceipt(own, receiptsSince)
-	default:
-		return own
-	}
-}
-
-// partsWithoutReceipt returns the lost ones among the parts of an attempt of which the group knows nothing.
-func (in *inquiry) partsWithoutReceipt(own []coordinator.Part, receiptsSince uint64) []coordinator.Part {
-	mayHaveExpired := func(p coordinator.Part) bool { return p.PreparedAt < receiptsSince }
-	switch {
-	case !slices.ContainsFunc(own, mayHaveExpired):
-		return own // any decide would have left a receipt
-	case in.Outvoted:
-		return nil // the group has used these revisions too, perhaps for these very parts
-	}
-	return own[max(0, slices.IndexFunc(own, in.mayLackPart)):]
-}
-
-// mayWrite is also true if the document doesn't fit the schema, whose last change may be lost too.
-func mayWrite(schema *program.Compiled, doc []byte) bool {
-	typed, refusal := program.ParseTransaction(doc, schema)
-	if refusal != nil {
-		return true
-	}
-	if typed.Proc >= 0 {
-		return !schema.Procs[typed.Proc].ReadOnly
-	}
-	prog, refusal := schema.Inline(typed.Source)
-	return refusal != nil || !prog.ReadOnly
+	return open, unfenced
 }

@@ -182,7 +182,7 @@ func repairPart(ctx context.Context, a *cli.App, cl *client.Client, group string
 
 func missingTable(w io.Writer, list api.MissingParts) error {
 	if list.Searching {
-		fmt.Fprintln(w, "The list may grow, because some groups have not answered yet or take no writes.")
+		fmt.Fprintln(w, "The list may grow, because some groups have not answered yet, take no writes, or wait for a held transaction.")
 	}
 	if len(list.Missing) == 0 {
 		_, err := fmt.Fprintln(w, "No part is known to be missing.")
