@@ -113,7 +113,7 @@ func withdrawLoss(records overlayRecords, l participant.Loss, mark string) error
 	if err := participant.Decode(stored, &listed); err != nil {
 		return err
 	}
-	if listed.ID == l.ID && listed.Coordinator == l.Coordinator { // the mark anyLoss doesn't tell
+	if listed.ID == l.ID && listed.Coordinator == l.Coordinator { // the mark anyLoss may stand for another loss
 		records.Set(lossKey(revision), nil)
 	}
 	return nil

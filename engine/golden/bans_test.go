@@ -31,9 +31,11 @@ func makeBans(t testing.TB) *primary {
 		if p.rng.IntN(5) == 0 {
 			sent.Group.Shard++ // a namesake
 		}
-		p.expect(p.operate(sent.Operation()), passes)
 		isOutdated := sent.Group == ban.Group && sent.Incarnation > 0 && sent.Incarnation < ban.Incarnation
-		if !isOutdated {
+		if isOutdated {
+			p.expect(p.operate(sent.Operation()), coordinator.CodeStale)
+		} else {
+			p.expect(p.operate(sent.Operation()), passes)
 			ban = sent
 		}
 		isInForce := ban.Group == other && ban.Incarnation > 0

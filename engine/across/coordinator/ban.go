@@ -21,7 +21,7 @@ type Ban struct {
 	Revision uint64
 }
 
-// Operation returns the request in the form for the log. It replaces the group's ban, unless that is from a later incarnation.
+// Operation returns the request in the form for the log. It replaces the group's ban, but is refused if that is from a later incarnation.
 func (b Ban) Operation() program.Typed {
 	var c record.Codec
 	b.fields(&c)
@@ -58,7 +58,7 @@ func (c *Coordinator) ban(request []byte) error {
 	}
 	isLater := func(old Ban) bool { return old.Group == b.Group && old.Incarnation > b.Incarnation }
 	if b.Incarnation > 0 && slices.ContainsFunc(c.bans, isLater) {
-		return nil // the sender is banned itself
+		return refuse(CodeStale) // the sender is banned itself
 	}
 	bans := slices.DeleteFunc(c.bans, func(old Ban) bool { return old.Group.Name == b.Group.Name })
 	if b.Incarnation > 0 {

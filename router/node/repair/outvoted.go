@@ -103,7 +103,7 @@ func (rp *Repairer) askToSearch(ctx context.Context, group string, lost Outvoted
 	if err != nil {
 		return result, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, searchWait)
+	ctx, cancel := context.WithTimeout(ctx, 2*searchWait) // it reads each group twice
 	defer cancel()
 	err = rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpOutvoted, Group: group, Document: string(doc)}, &result)
 	return result, err

@@ -93,20 +93,20 @@ func (rp *Repairer) searchForID(ctx context.Context, c *replica.Replica, group s
 	if _, exists := rp.Catalog.Current().Group(group); !exists {
 		return nil
 	}
-	last, heard := replica.Local[progress](c).heard.Load(group)
-	if heard && !slices.Contains(last.(openAttempts).doubted, id) {
-		return nil
+	if last, heard := replica.Local[progress](c).heard.Load(group); heard {
+		if doubts, err := last.(openAttempts).doubts(c, id); !doubts || err != nil {
+			return err
+		}
+		in.Fenced = true
 	}
 	for {
 		open, err := rp.search(ctx, c, group, in)
 		if err != nil && !errors.Is(err, errUnfenced) { // a group that takes no writes still tells its commits
 			return err
 		}
-		if !slices.Contains(open.doubted, id) {
-			return nil
-		}
-		if known, err := hasRecord(c, id); known || err != nil {
-			return err // the driver continues that attempt
+		in.Fenced = err == nil
+		if doubts, err := open.doubts(c, id); !doubts || err != nil {
+			return err
 		}
 		if !sleep.For(ctx, watchPause) {
 			return fmt.Errorf("an earlier attempt with this id is still undecided in group %s", group)
@@ -114,14 +114,19 @@ func (rp *Repairer) searchForID(ctx context.Context, c *replica.Replica, group s
 	}
 }
 
-func hasRecord(c *replica.Replica, id entry.ID) (bool, error) {
+// doubts reports whether an attempt with an id is open in the other group, and unknown to this one.
+func (open openAttempts) doubts(c *replica.Replica, id entry.ID) (bool, error) {
+	if !slices.Contains(open.doubted, id) {
+		return false, nil
+	}
 	v, err := c.State.View()
 	if err != nil {
 		return false, err
 	}
 	defer v.Close()
 	r, err := v.Across(id)
-	return r != nil, err
+	driverContinues := r != nil && (r.Status.Decided() || slices.Contains(open.undecided, r.Attempt))
+	return !driverContinues, err
 }
 
 // pending returns what a group has yet to ask the others, or nil.
@@ -188,7 +193,7 @@ func (rp *Repairer) searchEveryGroup(ctx context.Context, c *replica.Replica, in
 	waiting := map[string][]string{}
 	for _, group := range groups {
 		open, failed := rp.search(ctx, c, group, in)
-		waiting[group], err = open.undecided, errors.Join(err, failed)
+		waiting[group], err = slices.Clone(open.undecided), errors.Join(err, failed)
 	}
 	if err != nil {
 		return err
@@ -219,7 +224,7 @@ func (rp *Repairer) groupsToAsk(c *replica.Replica) (names []string) {
 	return append(names, c.Group)
 }
 
-// awaitDecisions searches a group until some of its attempts have ended.
+// awaitDecisions searches a group until the attempts in waiting have ended.
 func (rp *Repairer) awaitDecisions(ctx context.Context, c *replica.Replica, group string, in inquiry, waiting []string) error {
 	ctx, cancel := context.WithTimeout(ctx, searchWait)
 	defer cancel()
@@ -234,7 +239,7 @@ func (rp *Repairer) awaitDecisions(ctx context.Context, c *replica.Replica, grou
 	return nil
 }
 
-// openAttempts is what a group can't tell yet. The fields are those of a page.
+// openAttempts is what a group can't tell yet. The fields are those of a page. Requests share it, so it is read-only.
 type openAttempts struct {
 	undecided []string
 	doubted   []entry.ID
