@@ -1,6 +1,8 @@
 package node_test
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -9,6 +11,8 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
+	"lockstep/router/node/across"
 )
 
 // These tests speak for the former majority of the recovered group eu, which has kept running.
@@ -103,6 +107,19 @@ func testASearchFindsWhatCommitsWhileItWaits(t *testing.T) {
 	operate(coordinator.Finish([]*coordinator.Record{r}))
 	v.repair("eu")
 	v.isPaidOnce("eu")
+}
+
+func TestANodeThatHasMissedARecoveryAnswersNoStep(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	m.createBank("eu", `"n1"`)
+	eu, _ := m.Groups().Find(t.Context(), "eu")
+	for incarnation, want := range []error{nil, api.ErrNoCopy} {
+		question := fmt.Appendf(nil, `{"Group": {"Name": "eu", "Shard": %d}, "Incarnation": %d}`, eu.Shard, incarnation)
+		if _, err := m.Groups().(*across.Groups).Answer(t.Context(), 0, question); !errors.Is(err, want) {
+			t.Errorf("a question for incarnation %d gets %v, want %v", incarnation, err, want)
+		}
+	}
 }
 
 // The catalog can lose a recovery whose search has ended.

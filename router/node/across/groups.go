@@ -135,6 +135,11 @@ func (gs *Groups) locate(g coordinator.Group) (c *replica.Replica, known bool) {
 	return c, true
 }
 
+func (gs *Groups) incarnation(g coordinator.Group) uint64 {
+	row, _ := gs.Catalog.Current().Group(g.Name)
+	return row.Incarnation
+}
+
 // checkEra refuses a question from before a failover. Call it after locate, which may find a newer replica.
 func (gs *Groups) checkEra(q *question) error {
 	if q.Era < gs.Catalog.Current().Sites.Era {
@@ -165,6 +170,7 @@ func (gs *Groups) call(ctx context.Context, q *question) (answer, error) {
 			confirmed = true
 			continue
 		}
+		q.Incarnation = gs.incarnation(q.Group)
 		for _, node := range gs.Remote.Servers(gs.Catalog.Current(), q.Group.Name) {
 			if a, err := gs.ask(ctx, node, q); !errors.Is(err, api.ErrNoCopy) && !errors.Is(err, order.ErrDraining) {
 				return a, err

@@ -23,15 +23,17 @@ import (
 // question is one call of Groups. With nothing but a group, it asks for the position. Nodes
 // exchange questions and answers as JSON, so the names of all their fields must stay.
 type question struct {
-	Group   coordinator.Group
-	Era     uint64          `json:",omitzero"` // in which the sender's work began
-	Prepare *driver.Prepare `json:",omitzero"`
-	Operate *program.Typed  `json:",omitzero"`
-	Holder  access.Who      `json:",omitzero"` // of a task, if the operation is its decision
-	Lookup  *entry.ID       `json:",omitzero"`
-	Inspect string          `json:",omitzero"`
-	Cover   *driver.Prepare `json:",omitzero"`
-	Result  []byte          `json:",omitzero"` // of the document in Cover, to get its types instead
+	Group coordinator.Group
+	Era   uint64 `json:",omitzero"` // in which the sender's work began
+	// Incarnation is the group's in the sender's catalog. A node that has missed that recovery must not answer.
+	Incarnation uint64          `json:",omitzero"`
+	Prepare     *driver.Prepare `json:",omitzero"`
+	Operate     *program.Typed  `json:",omitzero"`
+	Holder      access.Who      `json:",omitzero"` // of a task, if the operation is its decision
+	Lookup      *entry.ID       `json:",omitzero"`
+	Inspect     string          `json:",omitzero"`
+	Cover       *driver.Prepare `json:",omitzero"`
+	Result      []byte          `json:",omitzero"` // of the document in Cover, to get its types instead
 }
 
 func (q *question) writes() bool { return q.Prepare != nil || q.Operate != nil }
@@ -109,8 +111,9 @@ func (gs *Groups) Answer(ctx context.Context, _ uint64, raw []byte) ([]byte, err
 	if err := json.Unmarshal(raw, &q); err != nil {
 		return nil, fmt.Errorf("the question can't be read: %w", err)
 	}
+	isOutdated := gs.incarnation(q.Group) < q.Incarnation // before locate, which may find a newer replica
 	c, _ := gs.locate(q.Group)
-	if c == nil {
+	if c == nil || isOutdated {
 		return nil, api.ErrNoCopy
 	}
 	var r reply

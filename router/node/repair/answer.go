@@ -70,6 +70,8 @@ type inquiry struct {
 
 // page is a part of the answer to an inquiry.
 type page struct {
+	// Shard is that of the answering copy. Released nodes leave it out.
+	Shard     uint64   `json:"shard,omitempty"`
 	Manifests [][]byte `json:"manifests"`
 	Next      string   `json:"next,omitempty"`
 	// Undecided has the attempts that may yet commit with a lost part or a lost record.
@@ -106,7 +108,22 @@ func (in *inquiry) concerns(r *coordinator.Record) bool {
 	return r.Status == coordinator.Committed && (in.mayLackRecord(r) || slices.ContainsFunc(r.Parts, in.mayLackPart))
 }
 
-func (rp *Repairer) askManifests(ctx context.Context, group string, in inquiry) (p page, err error) {
+// askManifests refuses the answer of a group's former majority. The group has lost those commits itself,
+// and its own search may have ended. So nobody would list its parts.
+func (rp *Repairer) askManifests(ctx context.Context, group string, in inquiry) (page, error) {
+	p, err := rp.askAnyCopy(ctx, group, in)
+	if err != nil || p.Shard == 0 {
+		return p, err
+	}
+	if g, _ := rp.Catalog.Current().Group(group); g.Shard != p.Shard {
+		return page{}, errFormerCopy
+	}
+	return p, nil
+}
+
+var errFormerCopy = errors.New("the answer is from before the group's recovery")
+
+func (rp *Repairer) askAnyCopy(ctx context.Context, group string, in inquiry) (p page, err error) {
 	if rp.Replicas.Serving(group) != nil {
 		return rp.manifests(ctx, group, in)
 	}
@@ -122,6 +139,7 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 	if err != nil {
 		return p, err
 	}
+	p.Shard = c.Shard
 	// A new incarnation stops the recovered group's own attempts. Those of an outvoted copy's time have ended long ago.
 	needsFence := group != in.Group.Name && !in.Outvoted
 	if in.After == "" && needsFence && !in.Fenced {

@@ -2,12 +2,14 @@ package repair
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/router/across/driver"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 )
@@ -57,6 +59,26 @@ func TestASearchIsPinnedBeforeItAsks(t *testing.T) {
 	rp := &Repairer{Groups: e, Replicas: e, Remote: e}
 	if _, err := rp.search(t.Context(), nil, "us", inquiry{}); err == nil || !e.askedPinned {
 		t.Errorf("it asked with a pinned context: %v, and ended with %v", e.askedPinned, err)
+	}
+}
+
+// formerMajority answers for the shard 3 of the group us, which the catalog has replaced.
+type formerMajority struct{ elsewhere }
+
+func (*formerMajority) AskGroup(_ context.Context, _ string, _ remote.Question, into any) error {
+	*into.(*page) = page{Shard: 3, Manifests: [][]byte{[]byte("a commit that us has lost too")}}
+	return nil
+}
+
+func (*formerMajority) Current() *catalog.Catalog {
+	return &catalog.Catalog{Groups: []catalog.Group{{Name: "us", Shard: 1000003}}}
+}
+
+func TestASearchTakesNothingFromAFormerMajority(t *testing.T) {
+	f := &formerMajority{}
+	rp := &Repairer{Groups: f, Replicas: f, Remote: f, Catalog: f}
+	if _, err := rp.search(t.Context(), nil, "us", inquiry{}); !errors.Is(err, errFormerCopy) {
+		t.Errorf("the search ends with %v", err)
 	}
 }
 
