@@ -10,6 +10,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -176,4 +177,33 @@ func testLostRevocationsTakeEffect(t *testing.T) {
 	n3.setAside("n2") // a discard skips a node that doesn't answer yet
 	n3.must("DELETE", "/v1/salvage/system", "")
 	n3.untilStatus("the warning has ended", func(s *api.ClusterStatus) bool { return !warnsOfRevocations(s) })
+}
+
+func TestSlowSalvagePrefersTheLatestPrimary(t *testing.T) {
+	simulate(t, testSalvagePrefersTheLatestPrimary)
+}
+
+func testSalvagePrefersTheLatestPrimary(t *testing.T) {
+	nodes := cluster(t, 8, 0)
+	n1, n4, deposed, majority := nodes[0], nodes[3], nodes[3:5], nodes[5:]
+	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n4", "n5", "n6", "n7", "n8"]}`)
+	n1.must("PUT", "/v1/groups/bank/schema", bank.Schema)
+	n1.must("POST", "/v1/groups/bank/primary", `{"node": "n4"}`)
+	n4.openAccount("kept")
+
+	each(majority, (*member).crash)
+	n4.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(`{"procedure": "open", "params": {"id": "unanswered", "owner": "O", "balance": 1}}`))
+	each(deposed, (*member).crash)
+	each(majority, (*member).start)
+	n1.openAccount("lost")
+	each(majority, (*member).crash)
+
+	each(deposed, (*member).start)
+	n1.answerHas("", "/v1/groups/bank/recover", `"token"`)
+	n1.rebuild("bank")
+	each(majority, (*member).start)
+	wait.Until(t, "the acknowledged transaction is listed", func() (string, bool) {
+		_, text := n1.as("", "GET", "/v1/salvage/bank", "")
+		return text, strings.Contains(text, "open-lost") && !strings.Contains(text, `"missing"`)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/router/api"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/timing"
@@ -41,6 +42,8 @@ type foundCopy struct {
 	At      txlog.NodeID `json:"at"`
 	Shard   uint64       `json:"shard"`
 	Replica uint64       `json:"replica"`
+	// Primary is the last one in the copy's history. It is empty if the state can't be read, and from earlier versions.
+	Primary outvote.Reign `json:"primary,omitzero"`
 	// removed means that At was removed, and can't be asked. No node sends such an entry.
 	removed bool
 }
@@ -145,7 +148,11 @@ func (s *Salvager) list() (found []foundCopy) {
 			copies = []*heldCopy{latest}
 		}
 		for _, h := range copies {
-			found = append(found, foundCopy{SetAside: s.describe(h), At: s.Self.ID, Shard: h.Shard, Replica: h.Replica})
+			c := foundCopy{SetAside: s.describe(h), At: s.Self.ID, Shard: h.Shard, Replica: h.Replica}
+			if t := h.timeline.Load(); t != nil && len(t.Reigns) > 0 {
+				c.Primary = t.Reigns[len(t.Reigns)-1]
+			}
+			found = append(found, c)
 		}
 	}
 	return found

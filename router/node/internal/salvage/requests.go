@@ -12,6 +12,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/internal/advice"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/timing"
@@ -148,17 +149,36 @@ func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []str
 		}
 	}
 	slices.Sort(missing)
-	slices.SortFunc(found, bestFirst)
+	sortCopies(found)
 	found = append(found, s.removedCopies(cat)...)
 	return found, missing, nil
 }
 
-// bestFirst prefers a complete copy, unless an incomplete one has later revisions.
+// sortCopies puts the best copy of each id first. Primaries count only if all readable copies of that id name theirs.
+func sortCopies(found []foundCopy) {
+	lacksPrimary := map[string]bool{}
+	for _, c := range found {
+		if c.Error == "" && c.Last > 0 && c.Primary.Epoch == 0 {
+			lacksPrimary[c.ID] = true
+		}
+	}
+	for i, c := range found {
+		if lacksPrimary[c.ID] {
+			found[i].Primary = outvote.Reign{}
+		}
+	}
+	slices.SortFunc(found, bestFirst)
+}
+
+// bestFirst prefers the latest primary, as an election does. A deposed primary may have more revisions, but nobody
+// has acknowledged those that its successor lacks. Then it prefers a complete copy, unless an incomplete one has later revisions.
 func bestFirst(a, b foundCopy) int {
 	return cmp.Or(
 		cmp.Compare(a.Group, b.Group),
 		cmp.Compare(b.Failover, a.Failover),
 		cmp.Compare(a.ID, b.ID),
+		cmp.Compare(b.Primary.Epoch, a.Primary.Epoch),
+		cmp.Compare(b.Primary.SinceMillis, a.Primary.SinceMillis),
 		cmp.Compare(b.Last, a.Last),
 		cmp.Compare(a.Error, b.Error),
 		cmp.Compare(a.Incomplete, b.Incomplete),
