@@ -23,12 +23,22 @@ type ReplacedReplica struct {
 	Applied   uint64 `json:"applied"`
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
+	// Term is LastTerm, but is also set when the log is gone. It is 0 if it is unknown.
+	Term uint64 `json:"term,omitempty"`
 	// Moves means that it is still in its place, and its successor may yet take its data.
 	Moves bool `json:"-"`
 }
 
 // End returns the last index in the replica's state or log.
 func (r *ReplacedReplica) End() uint64 { return max(r.Applied, r.LastIndex) }
+
+// Compare orders two replicas as an election does, or by their ends if a term is unknown.
+func (r *ReplacedReplica) Compare(other *ReplacedReplica) int {
+	if r.Term != 0 && other.Term != 0 && r.Term != other.Term {
+		return cmp.Compare(r.Term, other.Term)
+	}
+	return cmp.Compare(r.End(), other.End())
+}
 
 // Replaced returns this node's most advanced replaced replica of a group, or nil if it has no
 // readable one.
@@ -95,7 +105,7 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 	if len(found) == 0 {
 		return nil, nil
 	}
-	return slices.MaxFunc(found, func(a, b *ReplacedReplica) int { return cmp.Compare(a.End(), b.End()) }), nil
+	return slices.MaxFunc(found, (*ReplacedReplica).Compare), nil
 }
 
 // hasSpareOf reports whether the node still has the shard that a failover has rebuilt a group from.
@@ -116,6 +126,7 @@ func (rc *Reconciler) inspect(group, dir string, r datadir.ReplicaID) (*Replaced
 			return nil, err
 		}
 	}
+	c.Term = cmp.Or(c.LastTerm, keptTerm(dir, r))
 	part, err := rc.Replicas.OpenOffline(rc.Self.Ctx, group, dir, nil)
 	if err != nil {
 		return nil, err

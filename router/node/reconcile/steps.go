@@ -98,6 +98,11 @@ func (rc *Reconciler) remove(ctx context.Context, step former.Step) error {
 	r := step.To
 	switch step.Do {
 	case former.RemoveLog:
+		if step.Rule == former.LogApplied {
+			if err := rc.keepTerm(r); err != nil { // the log goes anyway, because the disk may be full
+				rc.Self.Log.Warn("a former copy's last term is not kept, so it will be compared by its revision", "replica", nameOf(r), "error", err)
+			}
+		}
 		ctx, cancel := context.WithTimeout(ctx, timing.StopWait)
 		defer cancel()
 		if err := rc.Replicas.Logs().RemoveData(ctx, r.Shard, r.Replica); err != nil {

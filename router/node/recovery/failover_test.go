@@ -48,3 +48,16 @@ func TestARebuildFromASpareContinuesItsFailover(t *testing.T) {
 		t.Errorf("revisions up to %d count as lost, want all that the lost source may have used", got)
 	}
 }
+
+func TestADeposedPrimarysReplacedCopyIsNotAhead(t *testing.T) {
+	member := &recoverAnswer{LastTerm: 4, LastIndex: 104}
+	for term, want := range map[uint64]bool{0: true, 3: false, 4: true} {
+		replaced := &reconcile.ReplacedReplica{Applied: 105, Term: term}
+		if got := isAhead(replaced, member); got != want {
+			t.Errorf("with the term %d, it is ahead of a member: %t", term, got)
+		}
+		if got := replaced.Compare(&reconcile.ReplacedReplica{Applied: 104, Term: 4}) > 0; got != want {
+			t.Errorf("with the term %d, it is ahead of another replaced copy: %t", term, got)
+		}
+	}
+}

@@ -286,7 +286,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 			}
 		case a.Replaced != nil:
 			s.Status, s.Revision, s.LastTerm, s.LastIndex = statusReplaced, a.Replaced.Revision, a.Replaced.LastTerm, a.Replaced.LastIndex
-			if spare == nil || a.Replaced.End() > spare.End() {
+			if spare == nil || a.Replaced.Compare(spare) > 0 {
 				spare, spareAt = a.Replaced, row.Node
 			}
 		default:
@@ -376,7 +376,11 @@ func isBetter(a, b *recoverAnswer) bool {
 // isAhead reports whether a replaced replica has committed entries that a member lacks. That happens
 // while the member catches up. Both may be nil.
 func isAhead(replaced *reconcile.ReplacedReplica, member *recoverAnswer) bool {
-	return replaced != nil && (member == nil || replaced.Applied > member.LastIndex && replaced.Shard == 0)
+	if replaced == nil || member == nil {
+		return replaced != nil
+	}
+	wasDeposed := replaced.Term != 0 && replaced.Term < member.LastTerm && !member.Outvoted // its end was never committed
+	return replaced.Applied > member.LastIndex && replaced.Shard == 0 && !wasDeposed
 }
 
 // awayWarnings explains the risks of rebuilding a group without its unreachable replicas.

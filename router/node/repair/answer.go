@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
+	"lockstep/router/api"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 )
@@ -58,6 +59,8 @@ type inquiry struct {
 	Revision uint64 `json:"revision,omitempty"`
 	// Fenced means that an earlier question has raised the fence and stored the ban.
 	Fenced bool `json:"fenced,omitempty"`
+	// Shard is that of the asked group in the asking node's catalog, or 0.
+	Shard uint64 `json:"shard,omitempty"`
 	// After is the Next of the previous page.
 	After string `json:"after,omitempty"`
 	// Outvoted means that the group has lost the revisions without a recovery, and has used them again.
@@ -111,17 +114,23 @@ func (in *inquiry) concerns(r *coordinator.Record) bool {
 // askManifests refuses the answer of a group's former majority. The group has lost those commits itself,
 // and its own search may have ended. So nobody would list its parts.
 func (rp *Repairer) askManifests(ctx context.Context, group string, in inquiry) (page, error) {
+	in.Shard = rp.shardOf(group)
 	p, err := rp.askAnyCopy(ctx, group, in)
 	if err != nil || p.Shard == 0 {
 		return p, err
 	}
-	if g, _ := rp.Catalog.Current().Group(group); g.Shard != p.Shard {
+	if p.Shard != rp.shardOf(group) { // the group may have been recovered while the question was on its way
 		return page{}, errFormerCopy
 	}
 	return p, nil
 }
 
-var errFormerCopy = errors.New("the answer is from before the group's recovery")
+var errFormerCopy = errors.New("the answering copy is not the one in this node's catalog")
+
+func (rp *Repairer) shardOf(group string) uint64 {
+	g, _ := rp.Catalog.Current().Group(group)
+	return g.Shard
+}
 
 func (rp *Repairer) askAnyCopy(ctx context.Context, group string, in inquiry) (p page, err error) {
 	if rp.Replicas.Serving(group) != nil {
@@ -138,6 +147,9 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 	c, err := rp.local(group)
 	if err != nil {
 		return p, err
+	}
+	if in.Shard != 0 && in.Shard != c.Shard { // after this code, the sender asks another node
+		return p, &api.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is from another incarnation"}
 	}
 	p.Shard = c.Shard
 	// A new incarnation stops the recovered group's own attempts. Those of an outvoted copy's time have ended long ago.

@@ -56,7 +56,7 @@ func (e *elsewhere) AskGroup(ctx context.Context, _ string, _ remote.Question, _
 // A manifest from before a site failover must not be adopted after it.
 func TestASearchIsPinnedBeforeItAsks(t *testing.T) {
 	e := &elsewhere{}
-	rp := &Repairer{Groups: e, Replicas: e, Remote: e}
+	rp := &Repairer{Groups: e, Replicas: e, Remote: e, Catalog: &formerMajority{}}
 	if _, err := rp.search(t.Context(), nil, "us", inquiry{}); err == nil || !e.askedPinned {
 		t.Errorf("it asked with a pinned context: %v, and ended with %v", e.askedPinned, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"lockstep/router/api"
-	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/timing"
@@ -42,8 +41,8 @@ type foundCopy struct {
 	At      txlog.NodeID `json:"at"`
 	Shard   uint64       `json:"shard"`
 	Replica uint64       `json:"replica"`
-	// Primary is the last one in the copy's history. It is empty if the state can't be read, and from earlier versions.
-	Primary outvote.Reign `json:"primary,omitzero"`
+	// Term is that of the copy's last entry, or 0 if it is unknown.
+	Term uint64 `json:"term,omitempty"`
 	// removed means that At was removed, and can't be asked. No node sends such an entry.
 	removed bool
 }
@@ -129,6 +128,7 @@ func (s *Salvager) salvageHere(ctx context.Context, q question) (api.Salvage, er
 		return api.Salvage{}, problem("invalid", "node %s can't read its set-aside data of group %s in %s, and keeps trying: %s",
 			s.Self.Config.Name, q.Group, h.Dir, broken)
 	}
+	s.lowerKept(ctx, h)
 	if q.As != "" {
 		if err := s.checkFork(h); err != nil {
 			return api.Salvage{}, err
@@ -148,11 +148,7 @@ func (s *Salvager) list() (found []foundCopy) {
 			copies = []*heldCopy{latest}
 		}
 		for _, h := range copies {
-			c := foundCopy{SetAside: s.describe(h), At: s.Self.ID, Shard: h.Shard, Replica: h.Replica}
-			if t := h.timeline.Load(); t != nil && len(t.Reigns) > 0 {
-				c.Primary = t.Reigns[len(t.Reigns)-1]
-			}
-			found = append(found, c)
+			found = append(found, foundCopy{SetAside: s.describe(h), At: s.Self.ID, Shard: h.Shard, Replica: h.Replica, Term: h.found.Load().term})
 		}
 	}
 	return found

@@ -54,6 +54,7 @@ type heldCopy struct {
 // condition is the result of the latest look at a copy. Once it is whole, it never changes.
 type condition struct {
 	last       uint64 // the state's revision
+	term       uint64 // of its last entry, or 0 if that is unknown
 	broken     string // why the state can't be read
 	incomplete string // why the rest of the log is not applied
 	hasParts   bool   // it knows of a transaction across groups
@@ -102,6 +103,7 @@ func (s *Salvager) inspect(h *heldCopy) {
 	}
 	err := s.open(s.Self.Ctx, h, func(part *partition.Partition) error {
 		found.last = part.Position().Revision
+		found.term = h.LastTerm()
 		found.hasParts = hasParts(part)
 		h.timeline.Store(new(outvote.TimelineOf(part)))
 		return nil

@@ -12,7 +12,6 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/internal/advice"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/timing"
@@ -57,6 +56,9 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 		case c.Incomplete != "":
 			addNote(&page, "a copy on %s lacks the end of its log, so later transactions may be missing; "+
 				"the node keeps the log and tries again: %s", c.Node, c.Incomplete)
+		case c.Last > best.Last:
+			addNote(&page, "a copy on %s reaches revision %d, but under an earlier primary: its last transactions were never committed, "+
+				"unless it was outvoted; in that case, %s reads it there", c.Node, c.Last, advice.ReadFolder)
 		}
 	}
 	return page, nil
@@ -154,31 +156,28 @@ func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []str
 	return found, missing, nil
 }
 
-// sortCopies puts the best copy of each id first. Primaries count only if all readable copies of that id name theirs.
+// sortCopies puts the best copy of each id first. A readable copy whose term is unknown competes with the latest ones.
 func sortCopies(found []foundCopy) {
-	lacksPrimary := map[string]bool{}
+	latestTerm := map[string]uint64{}
 	for _, c := range found {
-		if c.Error == "" && c.Last > 0 && c.Primary.Epoch == 0 {
-			lacksPrimary[c.ID] = true
-		}
+		latestTerm[c.ID] = max(latestTerm[c.ID], c.Term)
 	}
 	for i, c := range found {
-		if lacksPrimary[c.ID] {
-			found[i].Primary = outvote.Reign{}
+		if c.Term == 0 && c.Error == "" && c.Last > 0 {
+			found[i].Term = latestTerm[c.ID]
 		}
 	}
 	slices.SortFunc(found, bestFirst)
 }
 
-// bestFirst prefers the latest primary, as an election does. A deposed primary may have more revisions, but nobody
-// has acknowledged those that its successor lacks. Then it prefers a complete copy, unless an incomplete one has later revisions.
+// bestFirst prefers the latest term, as an election does. A deposed primary may have more revisions, but those were
+// never committed. Then it prefers a complete copy, unless an incomplete one has later revisions.
 func bestFirst(a, b foundCopy) int {
 	return cmp.Or(
 		cmp.Compare(a.Group, b.Group),
 		cmp.Compare(b.Failover, a.Failover),
 		cmp.Compare(a.ID, b.ID),
-		cmp.Compare(b.Primary.Epoch, a.Primary.Epoch),
-		cmp.Compare(b.Primary.SinceMillis, a.Primary.SinceMillis),
+		cmp.Compare(b.Term, a.Term),
 		cmp.Compare(b.Last, a.Last),
 		cmp.Compare(a.Error, b.Error),
 		cmp.Compare(a.Incomplete, b.Incomplete),

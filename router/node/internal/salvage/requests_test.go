@@ -7,21 +7,36 @@ import (
 	"lockstep/router/node/internal/outvote"
 )
 
-func TestTheBestCopyHasTheLatestPrimary(t *testing.T) {
-	on := func(node string, last, epoch uint64, sinceMillis int64) foundCopy {
-		return foundCopy{SetAside: api.SetAside{Node: node, ID: "2", Last: last}, Primary: outvote.Reign{Epoch: epoch, SinceMillis: sinceMillis}}
+func TestTheBestCopyHasTheLatestTerm(t *testing.T) {
+	on := func(node string, last, term uint64) foundCopy {
+		return foundCopy{SetAside: api.SetAside{Node: node, ID: "2", Last: last}, Term: term}
 	}
-	unreadable := on("n1", 0, 0, 0)
+	unreadable := on("a", 0, 0)
 	unreadable.Error = "damaged"
 	for name, copies := range map[string][]foundCopy{
-		"a deposed primary has more":   {on("n1", 12, 3, 100), on("best", 11, 4, 200)},
-		"two took the same epoch":      {on("n1", 12, 4, 150), on("best", 11, 4, 200)},
-		"a follower lags":              {on("a", 10, 4, 200), on("best", 11, 4, 200)},
-		"an earlier version has more":  {on("n1", 10, 3, 100), on("best", 11, 0, 0)},
-		"an unreadable one is ignored": {unreadable, on("n2", 12, 3, 100), on("best", 11, 4, 200)},
+		"a deposed primary has more":      {on("a", 12, 3), on("best", 11, 4)},
+		"a follower lags":                 {on("a", 10, 4), on("best", 11, 4)},
+		"one of an unknown term has more": {on("a", 10, 3), on("best", 11, 0)},
+		"one of an unknown term has less": {on("a", 12, 3), on("b", 10, 0), on("best", 11, 4)},
+		"one can't be read":               {unreadable, on("b", 12, 3), on("best", 11, 4)},
 	} {
 		if sortCopies(copies); copies[0].Node != "best" {
 			t.Errorf("%s: the first is %+v", name, copies[0])
+		}
+	}
+}
+
+// The source's primary was deposed after revision 100, and its copy had three more.
+func TestTheListBeginsWhereTheHistoriesPart(t *testing.T) {
+	first := outvote.Reign{Epoch: 1, First: 1}
+	group := outvote.Timeline{Reigns: []outvote.Reign{first, {Epoch: 1_000_002, First: 1_000_104}}, Revision: 1_000_104}
+	for secondBegins, want := range map[uint64]uint64{101: 100, 150: 103} {
+		h := &heldCopy{}
+		h.parted.Store(new(uint64(103))) // as from the plan
+		h.timeline.Store(&outvote.Timeline{Reigns: []outvote.Reign{first, {Epoch: 2, First: secondBegins}}, Revision: 200})
+		h.partFrom(group, nil)
+		if kept, _ := h.kept(nil); kept != want {
+			t.Errorf("with a second primary from revision %d, the group has kept %d, want %d", secondBegins, kept, want)
 		}
 	}
 }

@@ -146,6 +146,29 @@ func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, late
 	return shares
 }
 
+// lowerKept asks the group where its history parts from a copy's. That is before the plan's revision if the source was a
+// replaced copy, which had executed entries that were never committed.
+func (s *Salvager) lowerKept(ctx context.Context, h *heldCopy) {
+	if h.Single || h.Group == catalog.SystemGroup {
+		return // the plan has no say there
+	}
+	cat := s.Catalog.Current()
+	if _, isContinued := h.kept(cat); isContinued {
+		h.partFrom(s.timelineOf(ctx, cat, h.Group), cat)
+	}
+}
+
+func (h *heldCopy) partFrom(group outvote.Timeline, cat *catalog.Catalog) {
+	own := h.timeline.Load()
+	if own == nil {
+		return
+	}
+	shared := own.Shares(group) // 0 if the timelines don't tell
+	if kept, _ := h.kept(cat); 0 < shared && shared < min(kept, own.Revision) {
+		h.parted.Store(&shared)
+	}
+}
+
 // timelineOf returns a group's present timeline. That has no reigns if no copy answers.
 func (s *Salvager) timelineOf(ctx context.Context, cat *catalog.Catalog, group string) outvote.Timeline {
 	if c := s.Replicas.Get(group); c != nil {
