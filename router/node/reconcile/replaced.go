@@ -32,9 +32,10 @@ type ReplacedReplica struct {
 // End returns the last index in the replica's state or log.
 func (r *ReplacedReplica) End() uint64 { return max(r.Applied, r.LastIndex) }
 
-// Compare orders two replicas as an election does, or by their ends if a term is unknown.
+// Compare orders two replicas as an election does. Their ends decide if a term is unknown, or if their shards differ.
 func (r *ReplacedReplica) Compare(other *ReplacedReplica) int {
-	if r.Term != 0 && other.Term != 0 && r.Term != other.Term {
+	termsCount := r.Shard == other.Shard && r.Term != 0 && other.Term != 0
+	if termsCount && r.Term != other.Term {
 		return cmp.Compare(r.Term, other.Term)
 	}
 	return cmp.Compare(r.End(), other.End())

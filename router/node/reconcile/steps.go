@@ -69,7 +69,7 @@ func (rc *Reconciler) take(ctx context.Context, ro *round, f *former.Facts, step
 	case former.Stop:
 		return rc.stop(ctx, step.To)
 	case former.Complete:
-		return rc.applyTail(ctx, step.To, rc.asideDir(step.To))
+		return rc.takeOverLog(ctx, step.To, rc.asideDir(step.To))
 	}
 
 	// The other steps use files that Replaced may be reading.
@@ -98,11 +98,6 @@ func (rc *Reconciler) remove(ctx context.Context, step former.Step) error {
 	r := step.To
 	switch step.Do {
 	case former.RemoveLog:
-		if step.Rule == former.LogApplied {
-			if err := rc.keepTerm(r); err != nil { // the log goes anyway, because the disk may be full
-				rc.Self.Log.Warn("a former copy's last term is not kept, so it will be compared by its revision", "replica", nameOf(r), "error", err)
-			}
-		}
 		ctx, cancel := context.WithTimeout(ctx, timing.StopWait)
 		defer cancel()
 		if err := rc.Replicas.Logs().RemoveData(ctx, r.Shard, r.Replica); err != nil {
@@ -163,7 +158,7 @@ func (rc *Reconciler) catchUp(ctx context.Context, ro *round) error {
 }
 
 func (rc *Reconciler) applyUncommitted(ctx context.Context, r datadir.ReplicaID) error {
-	err := rc.applyTail(ctx, r, rc.placeDir(r))
+	err := rc.takeOverLog(ctx, r, rc.placeDir(r))
 	if ctx.Err() != nil {
 		return ctx.Err() // progress is kept: a long tail takes several rounds
 	}

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -21,15 +22,21 @@ type lastTerm struct {
 	Term    uint64 `json:"term"`
 }
 
-// keepTerm saves the term of a log that is about to be deleted.
-func (rc *Reconciler) keepTerm(r datadir.ReplicaID) error {
+// takeOverLog is applyTail for a log that will be deleted. The term is kept only if the state has all of that log.
+func (rc *Reconciler) takeOverLog(ctx context.Context, r datadir.ReplicaID, dir string) error {
+	if err := rc.applyTail(ctx, r, dir); err != nil {
+		return err
+	}
+	if err := rc.keepTerm(r, dir); err != nil { // the log may go anyway, because the disk may be full
+		rc.Self.Log.Warn("a former copy's last term is not kept, so it will be compared by its revision", "replica", nameOf(r), "error", err)
+	}
+	return nil
+}
+
+func (rc *Reconciler) keepTerm(r datadir.ReplicaID, dir string) error {
 	_, term, err := rc.Replicas.Logs().LogEnd(r.Shard, r.Replica)
 	if term == 0 || err != nil {
 		return err
-	}
-	dir := rc.placeDir(r)
-	if exists(rc.asideDir(r)) {
-		dir = rc.asideDir(r)
 	}
 	return rc.Dir.WriteJSON(filepath.Join(dir, termFile), lastTerm{Shard: r.Shard, Replica: r.Replica, Term: term}, true)
 }

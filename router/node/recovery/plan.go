@@ -253,8 +253,7 @@ func (rp *Planner) askPeer(ctx context.Context, at txlog.NodeID, q recoverQuesti
 func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]recoverAnswer) (*planned, error) {
 	p := &planned{basis: cat, RecoveryPlan: api.RecoveryPlan{Group: g.Name, Copies: []api.SurvivingCopy{}, MayBeLost: []api.LostRevisions{}, Warnings: []string{}}}
 	var best *recoverAnswer
-	var spare *reconcile.ReplacedReplica // the most advanced replica that was replaced
-	var spareAt txlog.NodeID
+	var withReplaced []txlog.NodeID
 	var away, unsure []string
 	for _, row := range cat.Replicas(g.Name) {
 		a, answered := answers[row.Node]
@@ -286,9 +285,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 			}
 		case a.Replaced != nil:
 			s.Status, s.Revision, s.LastTerm, s.LastIndex = statusReplaced, a.Replaced.Revision, a.Replaced.LastTerm, a.Replaced.LastIndex
-			if spare == nil || a.Replaced.Compare(spare) > 0 {
-				spare, spareAt = a.Replaced, row.Node
-			}
+			withReplaced = append(withReplaced, row.Node)
 		default:
 			s.Status = "none"
 		}
@@ -297,7 +294,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	if len(unsure) > 0 {
 		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: strings.Join(unsure, ", and ") + ": try again; to give a copy up, stop its node"}
 	}
-	if isAhead(spare, best) {
+	if spare, spareAt := bestReplaced(withReplaced, answers, best); spare != nil {
 		p.Node, p.at, p.replica, p.shard = cat.NodeName(spareAt), spareAt, spare.Replica, spare.Shard
 		best = &recoverAnswer{Revision: spare.Revision, Applied: spare.Applied, LastIndex: spare.LastIndex}
 		lost := fmt.Sprintf("the copy on %s was replaced while it was away and is no longer a member: all later updates are lost", p.Node)
@@ -371,6 +368,17 @@ func isBetter(a, b *recoverAnswer) bool {
 	}
 	order := cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 	return order > 0 || order == 0 && b.Unready && !a.Unready
+}
+
+// bestReplaced returns the best of some nodes' replaced replicas that is ahead of a member, or nil.
+func bestReplaced(nodes []txlog.NodeID, answers map[txlog.NodeID]recoverAnswer, member *recoverAnswer) (best *reconcile.ReplacedReplica, at txlog.NodeID) {
+	for _, node := range nodes {
+		r := answers[node].Replaced
+		if isAhead(r, member) && (best == nil || r.Compare(best) > 0) {
+			best, at = r, node
+		}
+	}
+	return best, at
 }
 
 // isAhead reports whether a replaced replica has committed entries that a member lacks. That happens

@@ -40,6 +40,8 @@ func TestThePlanOfARecovery(t *testing.T) {
 	outvoted.Outvoted = true
 	rejoins := has(b, 3, 20, 15)
 	rejoins.Replaced = kept(99, 99, 99).Replaced
+	unapplied, applied := kept(10, 120, 9), kept(119, 0, 100)
+	unapplied.Replaced.Term, applied.Replaced.Term = 5, 4
 	witness := recoverAnswer{Heard: map[string]heardReplica{c.String(): {Revision: 30}}}
 	for _, k := range []struct {
 		name    string
@@ -59,6 +61,7 @@ func TestThePlanOfARecovery(t *testing.T) {
 		{"the replica that was replaced last", map[txlog.NodeID]recoverAnswer{a: kept(10, 12, 9), b: kept(14, 0, 13), w: witness}, "b", ""},
 		{"a member and a replaced replica", map[txlog.NodeID]recoverAnswer{a: kept(20, 99, 15), b: has(b, 3, 20, 15), w: witness}, "b", ""},
 		{"a member that is behind a replaced replica", map[txlog.NodeID]recoverAnswer{a: kept(99, 99, 99), b: has(b, 3, 20, 15)}, "a", ""},
+		{"a replaced replica that is ahead, and a later one", map[txlog.NodeID]recoverAnswer{a: applied, b: has(b, 3, 20, 15), c: unapplied}, "a", ""},
 		{"a member that is behind its predecessor", map[txlog.NodeID]recoverAnswer{a: has(a, 3, 50, 40), b: rejoins}, "b", ""},
 		{"one that has not replayed its log", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: replays}, "b", ""},
 		{"the best one is not open", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: closed}, "", "starting"},

@@ -57,8 +57,8 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 			addNote(&page, "a copy on %s lacks the end of its log, so later transactions may be missing; "+
 				"the node keeps the log and tries again: %s", c.Node, c.Incomplete)
 		case c.Last > best.Last:
-			addNote(&page, "a copy on %s reaches revision %d, but under an earlier primary: its last transactions were never committed, "+
-				"unless it was outvoted; in that case, %s reads it there", c.Node, c.Last, advice.ReadFolder)
+			addNote(&page, "a copy on %s reaches revision %d, but under an earlier primary: its last transactions were probably never committed; "+
+				"to read them anyway, stop that node, and run %s there", c.Node, c.Last, advice.ReadFolder)
 		}
 	}
 	return page, nil

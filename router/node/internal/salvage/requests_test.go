@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"lockstep/router/api"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/internal/outvote"
 )
 
@@ -32,10 +33,10 @@ func TestTheListBeginsWhereTheHistoriesPart(t *testing.T) {
 	group := outvote.Timeline{Reigns: []outvote.Reign{first, {Epoch: 1_000_002, First: 1_000_104}}, Revision: 1_000_104}
 	for secondBegins, want := range map[uint64]uint64{101: 100, 150: 103} {
 		h := &heldCopy{}
-		h.parted.Store(new(uint64(103))) // as from the plan
+		h.compared.Store(&comparison{parting: parting{kept: 103, continued: true}}) // in place of a plan
 		h.timeline.Store(&outvote.Timeline{Reigns: []outvote.Reign{first, {Epoch: 2, First: secondBegins}}, Revision: 200})
-		h.partFrom(group, nil)
-		if kept, _ := h.kept(nil); kept != want {
+		h.partFrom(group, &catalog.Catalog{})
+		if kept, _ := h.kept(&catalog.Catalog{}); kept != want {
 			t.Errorf("with a second primary from revision %d, the group has kept %d, want %d", secondBegins, kept, want)
 		}
 	}

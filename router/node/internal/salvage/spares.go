@@ -7,6 +7,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/internal/former"
 	"lockstep/router/node/internal/outvote"
+	"lockstep/router/node/timing"
 )
 
 // examine adds fresh to the set-aside data, and deletes what has nothing that the cluster lacks.
@@ -90,9 +91,19 @@ func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 
 // kept returns a revision up to which the cluster has a copy's history. known is false if it has none of it.
 func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
-	if parted := h.parted.Load(); parted != nil {
-		return *parted, true
+	revision, known = h.keptByRecord(cat)
+	parted := h.parted.Load()
+	switch {
+	case parted == nil:
+		return revision, known
+	case known && !h.Single: // a later recovery may have kept less
+		return min(*parted, revision), true
 	}
+	return *parted, true
+}
+
+// keptByRecord is kept without a look at the timelines.
+func (h *heldCopy) keptByRecord(cat *catalog.Catalog) (revision uint64, known bool) {
 	if c := h.compared.Load(); c != nil {
 		return c.kept, c.continued || h.Single
 	}
@@ -152,6 +163,8 @@ func (s *Salvager) lowerKept(ctx context.Context, h *heldCopy) {
 	if h.Single || h.Group == catalog.SystemGroup {
 		return // the plan has no say there
 	}
+	ctx, cancel := context.WithTimeout(ctx, timing.StatusWait) // the list is needed most when the group is down
+	defer cancel()
 	cat := s.Catalog.Current()
 	if _, isContinued := h.kept(cat); isContinued {
 		h.partFrom(s.timelineOf(ctx, cat, h.Group), cat)
@@ -172,7 +185,9 @@ func (h *heldCopy) partFrom(group outvote.Timeline, cat *catalog.Catalog) {
 // timelineOf returns a group's present timeline. That has no reigns if no copy answers.
 func (s *Salvager) timelineOf(ctx context.Context, cat *catalog.Catalog, group string) outvote.Timeline {
 	if c := s.Replicas.Get(group); c != nil {
-		return outvote.TimelineOf(c.State)
+		if own := outvote.TimelineOf(c.State); own.Reigns != nil {
+			return own
+		}
 	}
 	g, _ := cat.Group(group)
 	return s.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)
