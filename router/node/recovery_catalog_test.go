@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -164,4 +165,40 @@ func testInterruptedCatalogRecovery(t *testing.T) {
 	n1.until("the bank is open again", func(g api.GroupStatus) bool { return g.Primary == "n1" })
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	n1.must("POST", "/v1/groups", `{"name": "orders", "copies": 1}`)
+}
+
+func TestSlowTwoRecoveredCatalogsBecomeOne(t *testing.T) {
+	simulate(t, testTwoRecoveredCatalogsBecomeOne)
+}
+
+func testTwoRecoveredCatalogsBecomeOne(t *testing.T) {
+	nodes := three(t)
+	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	n1.openAccount("kept")
+	n2.hasAccount("kept")
+	each(nodes[1:], (*member).crash)
+	n1.answerHas("", "/v1/groups/system/recover", `"token"`)
+	n1.recoverCatalog()
+	n1.createBank("only", `"n1"`, "a")
+	n1.crash()
+	n2.start()
+	n2.answerHas("", "/v1/groups/system/recover", `"token"`)
+	n2.recoverCatalog()
+	n2.createBank("other", `"n2"`, "b")
+
+	n1.start()
+	for _, m := range nodes[:2] {
+		m.answerHas("", "/v1/status", "the catalog was recovered twice")
+	}
+	n2.rebuild("system")
+	n3.start()
+	for _, m := range nodes {
+		m.untilStatus("one catalog has three votes", func(s *api.ClusterStatus) bool {
+			hasRival := slices.ContainsFunc(s.Troubles, func(t api.Trouble) bool { return strings.Contains(t.What, "twice") })
+			return !hasRival && s.Catalog.Incarnation == 2 && len(s.Catalog.Voters) == 3
+		})
+	}
+	n1.hasAccount("kept")
+	n1.awaitBalance("other", "b", 100)
+	n2.answerHas("", "/v1/salvage", `"group":"only"`)
 }

@@ -35,7 +35,7 @@ func (mon *Monitor) Status() api.ClusterStatus {
 	reports := recentReports(cat, mon.ReportOf)
 	s.Mirrors, s.Latency = mirrorsOf(cat, reports), mergeLatency(recentReports(cat, mon.CachedReport))
 	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
-	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(withoutHealth(s, stopped)), cat), workloadTroubles(&s, cat, reports, mon.Self.Clock.Now()))
+	s.Troubles = slices.Concat(mon.rivalTroubles(cat), ofSites, withoutEchoes(diagnose(withoutHealth(s, stopped)), cat), workloadTroubles(&s, cat, reports, mon.Self.Clock.Now()))
 	nameCauses(&s, reports)
 	if subjects, ok := mon.Hooks.(subjectHooks); ok {
 		subjects.CompleteStatus(&s, cat, reports)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
@@ -80,6 +81,9 @@ func (mon *Monitor) Outdated(peer txlog.NodeID, r *NodeReport) bool {
 func (mon *Monitor) noteReport(id txlog.NodeID, r NodeReport) {
 	if mon.Outdated(id, &r) {
 		r.Groups = nil // its groups may still run, and they aren't this cluster's any more
+	}
+	if r.hasRivalOf(mon.Catalog.Current()) {
+		delete(r.Groups, catalog.SystemGroup) // it would seem to have caught up, and would get a vote that it never uses
 	}
 	mon.mu.Lock()
 	defer mon.mu.Unlock()

@@ -76,6 +76,9 @@ type NodeReport struct {
 	// it still has files of a former replica.
 	Catalog uint64   `json:"catalog"`
 	Kept    []uint64 `json:"kept,omitempty"`
+	// CatalogIncarnation and CatalogShard identify its catalog, if that was recovered. Released versions leave them out.
+	CatalogIncarnation uint64 `json:"catalog_incarnation,omitempty"`
+	CatalogShard       uint64 `json:"catalog_shard,omitempty"`
 	// CatalogOutvoted means that its replica of the catalog is given up, so its vote commits nothing.
 	CatalogOutvoted bool `json:"catalog_outvoted,omitempty"`
 	// Era is its catalog's, and Failover is the latest one that it has heard of. Promised is the era of a
@@ -208,7 +211,11 @@ func (mon *Monitor) OwnReport() NodeReport {
 		r.Status = "draining"
 	}
 	mon.Hooks.CompleteReport(&r)
-	r.Era = mon.Catalog.Current().Sites.Era
+	followed := mon.Catalog.Current()
+	r.Era = followed.Sites.Era
+	if followed.Incarnation > 0 {
+		r.CatalogIncarnation, r.CatalogShard = followed.Incarnation, followed.Shard
+	}
 	for _, c := range replicas {
 		if mon.superseded(c) {
 			continue

@@ -95,7 +95,7 @@ func (rp *Planner) acceptRenewal(ctx context.Context, r *datadir.Renewal) error 
 	case r.Era > 0 && (sys.Shard == r.Shard || sys.State.Position().Incarnation >= r.Catalog):
 		return nil // a repeated order
 	case r.Era > 0 && r.Replica == sys.Log.Replica(): // the failover has fenced the catalog
-	case rp.hasMajority(ctx, sys.Log) && !anyOutvoted(rp.askNodes(ctx, rp.Catalog.Current().Nodes, recoverQuestion{Group: catalog.SystemGroup, Quick: true})):
+	case rp.hasMajority(ctx, sys.Log) && !majorityIsNoHelp(rp.askNodes(ctx, rp.Catalog.Current().Nodes, recoverQuestion{Group: catalog.SystemGroup, Quick: true})):
 		return &api.Problem{Code: "quorum_present", Group: catalog.SystemGroup, Detail: "the majority of the catalog answers: there is nothing to recover"}
 	case r.Replica != sys.Log.Replica() || r.Catalog != sys.State.Position().Incarnation+1 || r.Shard < catalog.RenewedShard:
 		return changedPlan(catalog.SystemGroup)

@@ -19,6 +19,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/internal/outvote"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
@@ -88,6 +89,8 @@ type recoverAnswer struct {
 	Diverged  bool   `json:"diverged"`
 	// Outvoted is set if the replica still answers its leader, although it will never confirm an entry.
 	Outvoted bool `json:"outvoted,omitempty"`
+	// HasRival is set for a catalog that was recovered a second time elsewhere.
+	HasRival bool `json:"has_rival,omitempty"`
 	// Unready is set if the replica has a log, but its state is not open or is still being installed.
 	Unready bool `json:"unready,omitempty"`
 	// Unsure says why a running node can't describe its data. The other fields are then empty.
@@ -176,6 +179,7 @@ func (rp *Planner) describe(ctx context.Context, group string, quick bool) (a re
 	if a.LastIndex, a.LastTerm, err = rp.Replicas.Logs().LogEnd(c.Shard, a.Replica); err != nil {
 		return a, err
 	}
+	a.HasRival = group == catalog.SystemGroup && len(monitor.Rivals(rp.Catalog.Current(), rp.Monitor.LastReports())) > 0
 	a.Majority = !quick && rp.hasMajority(ctx, c.Log)
 	return a, nil
 }
@@ -273,7 +277,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 			unsure = append(unsure, fmt.Sprintf("node %s can't describe its copy of group %s (%s)", name, g.Name, a.Unsure))
 		case a.Diverged:
 			s.Status = "diverged"
-		case has && a.Majority && !anyOutvoted(answers):
+		case has && a.Majority && !majorityIsNoHelp(answers):
 			return nil, &api.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
 		case has && !isAhead(a.Replaced, &a):
 			s.Revision, s.LastTerm, s.LastIndex = a.Revision, a.LastTerm, a.LastIndex
@@ -337,9 +341,9 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	return p, nil
 }
 
-// anyOutvoted reports whether a majority that answers its leader may be unable to commit.
-func anyOutvoted(answers map[txlog.NodeID]recoverAnswer) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(answers)), func(a recoverAnswer) bool { return a.Outvoted })
+// majorityIsNoHelp reports whether a majority that answers its leader may be unable to commit, or has a rival.
+func majorityIsNoHelp(answers map[txlog.NodeID]recoverAnswer) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(answers)), func(a recoverAnswer) bool { return a.Outvoted || a.HasRival })
 }
 
 // outvotedWarnings says what becomes of each outvoted member.

@@ -107,8 +107,18 @@ func (o *operator) recoverGroup(a advice) bool {
 	if o.show(a.command+" --plan", &plan) != nil {
 		return true
 	}
+	if plan.Group == catalogName && slices.ContainsFunc(plan.Copies, o.mayHaveRecovered) {
+		return true
+	}
 	o.history.announce(plan.Group, plan.Revision)
 	return o.confirm(a)
+}
+
+// mayHaveRecovered reports whether a node is only away for a while. The operator then heeds the plan's warning and waits,
+// because that node may have carried out an earlier order.
+func (o *operator) mayHaveRecovered(c api.SurvivingCopy) bool {
+	m := o.machine(c.Node)
+	return c.Status == "unavailable" && m.fate == inService && !m.hasWrongFolder
 }
 
 func (o *operator) replaceNode(a advice) bool {
