@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -174,22 +175,28 @@ func TestSlowTwoRecoveredCatalogsBecomeOne(t *testing.T) {
 func testTwoRecoveredCatalogsBecomeOne(t *testing.T) {
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.openAccount("kept")
-	n2.hasAccount("kept")
+	goOnAlone := func(m *member, account string) {
+		m.answerHas("", "/v1/groups/system/recover", `"token"`)
+		m.recoverCatalog()
+		m.answerHas("", "/v1/groups/bank/recover", `"token"`)
+		m.rebuild("bank")
+		m.openAccount(account)
+	}
 	each(nodes[1:], (*member).crash)
-	n1.answerHas("", "/v1/groups/system/recover", `"token"`)
-	n1.recoverCatalog()
-	n1.createBank("only", `"n1"`, "a")
+	goOnAlone(n1, "lost")
 	n1.crash()
 	n2.start()
-	n2.answerHas("", "/v1/groups/system/recover", `"token"`)
-	n2.recoverCatalog()
-	n2.createBank("other", `"n2"`, "b")
+	goOnAlone(n2, "kept")
 
 	n1.start()
 	for _, m := range nodes[:2] {
 		m.answerHas("", "/v1/status", "the catalog was recovered twice")
 	}
+	<-time.After(10 * time.Second) // simulated; neither side may give the other a vote
+	for _, m := range nodes[:2] {
+		m.must("POST", "/v1/groups", fmt.Sprintf(`{"name": "of-%s", "nodes": [%[1]q]}`, m.cfg.Name))
+	}
+	n2.answerHas("", "/v1/groups/system/recover", "keeps the catalog of n2, and gives up that of n1")
 	n2.rebuild("system")
 	n3.start()
 	for _, m := range nodes {
@@ -198,7 +205,10 @@ func testTwoRecoveredCatalogsBecomeOne(t *testing.T) {
 			return !hasRival && s.Catalog.Incarnation == 2 && len(s.Catalog.Voters) == 3
 		})
 	}
-	n1.hasAccount("kept")
-	n1.awaitBalance("other", "b", 100)
-	n2.answerHas("", "/v1/salvage", `"group":"only"`)
+	n1.awaitBalance("bank", "kept", 1)
+	if n1.hasAccount("lost") {
+		t.Error("n1 still serves the other side's history")
+	}
+	list := n2.awaitAside("bank on n1", "of-n1 on n1")
+	n2.answerHas("", "/v1/salvage/bank?id="+list[0].ID, "open-lost")
 }

@@ -211,16 +211,15 @@ func (mon *Monitor) OwnReport() NodeReport {
 		r.Status = "draining"
 	}
 	mon.Hooks.CompleteReport(&r)
-	followed := mon.Catalog.Current()
-	r.Era = followed.Sites.Era
-	if followed.Incarnation > 0 {
-		r.CatalogIncarnation, r.CatalogShard = followed.Incarnation, followed.Shard
-	}
+	r.Era = mon.Catalog.Current().Sites.Era
 	for _, c := range replicas {
 		if mon.superseded(c) {
 			continue
 		}
 		r.Groups[c.Group] = mon.replicaReport(c)
+		if c.Group == catalog.SystemGroup && r.Groups[c.Group].Incarnation > 0 {
+			r.CatalogIncarnation, r.CatalogShard = r.Groups[c.Group].Incarnation, c.Shard
+		}
 		for _, t := range c.State.Tasks().List {
 			if t.Holder == uint64(mon.Self.ID) {
 				r.Holds = append(r.Holds, c.Group+"/"+t.Name)

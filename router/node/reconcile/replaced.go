@@ -147,6 +147,9 @@ func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID, dir st
 	return rc.applyUpTo(ctx, r, dir, last)
 }
 
+// errCannotExecute means that a state has stored the rest of its log instead.
+var errCannotExecute = errors.New("this program can't execute")
+
 func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir string, last uint64) (err error) {
 	part, err := rc.Replicas.OpenOffline(ctx, datadir.ReplicaName(r.Shard, r.Replica), dir, nil)
 	if err != nil {
@@ -163,7 +166,7 @@ func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir st
 	}
 	// A state that has halted or diverged takes further entries without executing them.
 	if f := part.Fault(); f != nil {
-		return fmt.Errorf("this program can't execute entry %d: %s", f.Index, f.Reason)
+		return fmt.Errorf("%w entry %d: %s", errCannotExecute, f.Index, f.Reason)
 	}
 	v, err := part.View()
 	if err == nil {

@@ -163,7 +163,11 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(counters)) {
-		if skip := catalog.SkippedInRenewal(name, counters[name], counters[catalog.EraCounter], r.Era); skip > 0 {
+		skip := catalog.SkippedInRenewal(name, counters[name], counters[catalog.EraCounter], r.Era)
+		if name == "shard" && r.Era == 0 {
+			skip += apartFromRivals(r)
+		}
+		if skip > 0 {
 			param := fmt.Sprintf("counter%d", len(steps))
 			params[param] = name
 			steps = append(steps, step{"update": step{"table": "counters", "key": []string{"params." + param}, "set": step{"next": fmt.Sprintf("row.next + %d", skip)}}})
@@ -178,6 +182,13 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 		return nil // it was written before a crash
 	}
 	return err
+}
+
+// apartFromRivals returns a random number of shards to skip. Another node may be recovering the catalog too, and must
+// give its groups other shards.
+func apartFromRivals(r *datadir.Renewal) uint64 {
+	const ranges, shardsPerRange = 100_000, 1000
+	return r.Shard % ranges * shardsPerRange
 }
 
 // stopSystem stops this node's replica of the catalog, so that another can start.

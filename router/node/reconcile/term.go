@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 
@@ -24,13 +25,14 @@ type lastTerm struct {
 
 // takeOverLog is applyTail for a log that will be deleted. The term is kept only if the state has all of that log.
 func (rc *Reconciler) takeOverLog(ctx context.Context, r datadir.ReplicaID, dir string) error {
-	if err := rc.applyTail(ctx, r, dir); err != nil {
-		return err
+	failure := rc.applyTail(ctx, r, dir)
+	if failure != nil && !errors.Is(failure, errCannotExecute) {
+		return failure
 	}
 	if err := rc.keepTerm(r, dir); err != nil { // the log may go anyway, because the disk may be full
 		rc.Self.Log.Warn("a former copy's last term is not kept, so it will be compared by its revision", "replica", nameOf(r), "error", err)
 	}
-	return nil
+	return failure
 }
 
 func (rc *Reconciler) keepTerm(r datadir.ReplicaID, dir string) error {

@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
@@ -27,10 +29,15 @@ func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
 		return nil, &api.Problem{Code: "invalid", Group: catalog.SystemGroup, Detail: "no node of the active site answers, and it could come back and take writes: use lockstep site failover " + cat.Sites.Standby}
 	}
 	p, err := recoveryWithBackups(cat, g, answers, saved)
-	if err == nil {
-		p.Warnings = append(p.Warnings, api.RevokedTokensWarning)
+	if err != nil {
+		return p, err
 	}
-	return p, err
+	if rivals := monitor.Rivals(cat, rp.Monitor.LastReports()); len(rivals) > 0 {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("this keeps the catalog of %s, and gives up that of %s: to keep the other one, ask one of its nodes with --server",
+			p.Node, api.JoinNames(rivals, "and")))
+	}
+	p.Warnings = append(p.Warnings, api.RevokedTokensWarning)
+	return p, nil
 }
 
 // recoverCatalog orders the node with the best replica to rebuild the catalog, and waits until it
