@@ -107,18 +107,24 @@ func (o *operator) recoverGroup(a advice) bool {
 	if o.show(a.command+" --plan", &plan) != nil {
 		return true
 	}
-	if plan.Group == catalogName && slices.ContainsFunc(plan.Copies, o.mayHaveRecovered) {
-		return true
+	if plan.Group == catalogName {
+		if slices.ContainsFunc(plan.Copies, o.mayHaveRecovered) {
+			return true
+		}
+		for _, m := range o.machinesThatAre(inService) {
+			o.orderedFolders[m.cfg.Data] = true
+		}
 	}
 	o.history.announce(plan.Group, plan.Revision)
 	return o.confirm(a)
 }
 
-// mayHaveRecovered reports whether a node is only away for a while. The operator then heeds the plan's warning and waits,
-// because that node may have carried out an earlier order.
+// mayHaveRecovered reports whether a node is only away for a while, and may have carried out an earlier order.
+// The operator then heeds the plan's warning, and waits for it.
 func (o *operator) mayHaveRecovered(c api.SurvivingCopy) bool {
 	m := o.machine(c.Node)
-	return c.Status == "unavailable" && m.fate == inService && !m.hasWrongFolder
+	willReturn := m.fate == inService && !m.hasWrongFolder
+	return c.Status == "unavailable" && willReturn && o.orderedFolders[m.cfg.Data]
 }
 
 func (o *operator) replaceNode(a advice) bool {
