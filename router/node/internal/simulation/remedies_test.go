@@ -87,7 +87,8 @@ func (o *operator) overrideFence(a advice) bool {
 	known := filter(a.status.Nodes, func(n api.NodeStatus) bool { return o.machine(n.Name).site != a.subject })
 	left := filter(known, func(n api.NodeStatus) bool {
 		m := o.machine(n.Name)
-		isShutOut := m.hasWrongFolder && n.Status != "available" // only a cluster that serves can take it in again
+		hasNewFolder := m.hasWrongFolder || m.cfg.Replace
+		isShutOut := hasNewFolder && n.Status != "available" // only a cluster that serves can take it in again
 		return m.fate == inService && !isShutOut
 	})
 	majorityIsAway := 2*len(left) <= len(known)
