@@ -174,6 +174,9 @@ func (m *machine) loseDisk() {
 	m.cfg.Join = m.life.raftAddressesBesides(m)
 }
 
+// mayBeShutOut reports whether the cluster may have to take the node in again.
+func (m *machine) mayBeShutOut() bool { return m.hasWrongFolder || m.cfg.Replace }
+
 func (m *machine) destroy() {
 	m.life.tell("%s is gone for good", m)
 	m.mount("")

@@ -38,18 +38,10 @@ type operator struct {
 	whims      dice // for choices whose number depends on timing
 	successors map[*machine]*machine
 	forks      int
-	// orderedFolders has the data folders that were in service during a recovery of the catalog.
-	orderedFolders map[string]bool
 }
 
 func newOperator(l *life) *operator {
-	return &operator{
-		life:           l,
-		host:           l.network.Host(l.network.NewMachine()),
-		whims:          l.dice.fork(),
-		successors:     map[*machine]*machine{},
-		orderedFolders: map[string]bool{},
-	}
+	return &operator{life: l, host: l.network.Host(l.network.NewMachine()), whims: l.dice.fork(), successors: map[*machine]*machine{}}
 }
 
 // servers returns the machines to ask, in any order.

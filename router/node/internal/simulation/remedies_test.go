@@ -87,8 +87,7 @@ func (o *operator) overrideFence(a advice) bool {
 	known := filter(a.status.Nodes, func(n api.NodeStatus) bool { return o.machine(n.Name).site != a.subject })
 	left := filter(known, func(n api.NodeStatus) bool {
 		m := o.machine(n.Name)
-		hasNewFolder := m.hasWrongFolder || m.cfg.Replace
-		isShutOut := hasNewFolder && n.Status != "available" // only a cluster that serves can take it in again
+		isShutOut := m.mayBeShutOut() && n.Status != "available" // only a cluster that serves can take it in again
 		return m.fate == inService && !isShutOut
 	})
 	majorityIsAway := 2*len(left) <= len(known)
@@ -108,24 +107,18 @@ func (o *operator) recoverGroup(a advice) bool {
 	if o.show(a.command+" --plan", &plan) != nil {
 		return true
 	}
-	if plan.Group == catalogName {
-		if slices.ContainsFunc(plan.Copies, o.mayHaveRecovered) {
-			return true
-		}
-		for _, m := range o.machinesThatAre(inService) {
-			o.orderedFolders[m.cfg.Data] = true
-		}
+	if plan.Group == catalogName && slices.ContainsFunc(plan.Copies, o.mayHaveRecovered) {
+		return true
 	}
 	o.history.announce(plan.Group, plan.Revision)
 	return o.confirm(a)
 }
 
-// mayHaveRecovered reports whether a node is only away for a while, and may have carried out an earlier order.
-// The operator then heeds the plan's warning, and waits for it.
+// mayHaveRecovered reports whether a node is only away for a while. The operator then heeds the plan's warning and waits,
+// because that node may have carried out an earlier order.
 func (o *operator) mayHaveRecovered(c api.SurvivingCopy) bool {
 	m := o.machine(c.Node)
-	willReturn := m.fate == inService && !m.hasWrongFolder
-	return c.Status == "unavailable" && willReturn && o.orderedFolders[m.cfg.Data]
+	return c.Status == "unavailable" && m.fate == inService && !m.mayBeShutOut()
 }
 
 func (o *operator) replaceNode(a advice) bool {
