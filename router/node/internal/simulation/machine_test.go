@@ -30,6 +30,8 @@ type machine struct {
 	fate    fate
 	// hasWrongFolder means that an accident has replaced the folder, so the node may refuse it.
 	hasWrongFolder bool
+	// mayBeShutOut means that the folder has changed since the cluster was last healthy.
+	mayBeShutOut bool
 }
 
 // fate is what the operator knows about a machine.
@@ -165,6 +167,7 @@ func (m *machine) mount(folder string) {
 	m.cfg.Data = folder
 	m.cfg.Replace = false
 	m.hasWrongFolder = true
+	m.mayBeShutOut = true
 }
 
 func (m *machine) loseDisk() {
@@ -173,9 +176,6 @@ func (m *machine) loseDisk() {
 	m.cfg.Bootstrap = false
 	m.cfg.Join = m.life.raftAddressesBesides(m)
 }
-
-// mayBeShutOut reports whether the cluster may have to take the node in again.
-func (m *machine) mayBeShutOut() bool { return m.hasWrongFolder || m.cfg.Replace }
 
 func (m *machine) destroy() {
 	m.life.tell("%s is gone for good", m)

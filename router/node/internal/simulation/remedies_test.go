@@ -87,7 +87,7 @@ func (o *operator) overrideFence(a advice) bool {
 	known := filter(a.status.Nodes, func(n api.NodeStatus) bool { return o.machine(n.Name).site != a.subject })
 	left := filter(known, func(n api.NodeStatus) bool {
 		m := o.machine(n.Name)
-		isShutOut := m.mayBeShutOut() && n.Status != "available" // only a cluster that serves can take it in again
+		isShutOut := m.mayBeShutOut && n.Status != "available" // only a cluster that serves can take it in again
 		return m.fate == inService && !isShutOut
 	})
 	majorityIsAway := 2*len(left) <= len(known)
@@ -118,7 +118,7 @@ func (o *operator) recoverGroup(a advice) bool {
 // because that node may have carried out an earlier order.
 func (o *operator) mayHaveRecovered(c api.SurvivingCopy) bool {
 	m := o.machine(c.Node)
-	return c.Status == "unavailable" && m.fate == inService && !m.mayBeShutOut()
+	return c.Status == "unavailable" && m.fate == inService && !m.mayBeShutOut
 }
 
 func (o *operator) replaceNode(a advice) bool {
