@@ -144,7 +144,7 @@ func (n *Node) wire() (err error) {
 	}
 	n.repairer = &repair.Repairer{
 		Driver: n.across.Driver, Groups: n.across.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
-		CatchUpCatalog: n.catalog.CatchUp,
+		Updates: n.catalog,
 	}
 	n.salvager = &salvage.Salvager{
 		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups,

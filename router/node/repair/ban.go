@@ -85,7 +85,7 @@ func confirms(cat *catalog.Catalog, ban coordinator.Ban) bool {
 func (b *banReview) lift(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleWait)
 	defer cancel()
-	if err := b.CatchUpCatalog(ctx); err != nil {
+	if err := b.Updates.CatchUp(ctx); err != nil {
 		return err
 	}
 	outdated, err := b.outdated()

@@ -20,13 +20,17 @@ type Repairer struct {
 	Catalog  Catalog
 	Replicas Replicas
 	Remote   Remote
-	// CatchUpCatalog returns when the catalog has every acknowledged change.
-	CatchUpCatalog func(context.Context) error
+	Updates  CatalogUpdates
 }
 
 // Catalog is implemented by catalog.Store.
 type Catalog interface {
 	Current() *catalog.Catalog
+}
+
+// CatalogUpdates is implemented by catalog.Store too. Catalog is released, so it can't get this method.
+type CatalogUpdates interface {
+	CatchUp(ctx context.Context) error
 }
 
 // Replicas is implemented by replica.Set.
