@@ -11,6 +11,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/node/catalog"
 	"lockstep/testdata/bank"
 )
 
@@ -211,4 +212,22 @@ func testTwoRecoveredCatalogsBecomeOne(t *testing.T) {
 	}
 	list := n2.awaitAside("bank on n1", "of-n1 on n1")
 	n2.answerHas("", "/v1/salvage/bank?id="+list[0].ID, "open-lost")
+}
+
+// The lost copies, or a rival, may have made the first group.
+func TestSlowARecoveredCatalogWithoutGroupsSkipsShards(t *testing.T) {
+	simulate(t, testARecoveredCatalogWithoutGroupsSkipsShards)
+}
+
+func testARecoveredCatalogWithoutGroupsSkipsShards(t *testing.T) {
+	nodes := cluster(t, 3, 0)
+	n1 := nodes[0]
+	n1.untilStatus("three nodes vote", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 })
+	each(nodes[1:], (*member).crash)
+	n1.answerHas("", "/v1/groups/system/recover", `"token"`)
+	n1.recoverCatalog()
+	n1.createBank("first", `"n1"`, "a")
+	if g, _ := n1.Catalog().Group("first"); g.Shard <= catalog.CountersSkip {
+		t.Errorf("the first group has the shard %d", g.Shard)
+	}
 }

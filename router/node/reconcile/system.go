@@ -173,6 +173,10 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 			steps = append(steps, step{"update": step{"table": "counters", "key": []string{"params." + param}, "set": step{"next": fmt.Sprintf("row.next + %d", skip)}}})
 		}
 	}
+	if _, hadGroups := counters["shard"]; !hadGroups && r.Era == 0 {
+		first := catalog.SystemShard + catalog.CountersSkip + apartFromRivals(r)
+		steps = append(steps, step{"insert": step{"table": "counters", "row": step{"name": "'shard'", "next": fmt.Sprint(first)}}})
+	}
 	doc, err := json.Marshal(map[string]any{"steps": steps, "params": params})
 	if err != nil {
 		return err

@@ -103,7 +103,9 @@ func (s *Salvager) inspect(h *heldCopy) {
 	}
 	err := s.open(s.Self.Ctx, h, func(part *partition.Partition) error {
 		found.last = part.Position().Revision
-		found.term = h.LastTerm()
+		if part.Fault() == nil { // a halted state can't show the end of its log
+			found.term = h.LastTerm()
+		}
 		found.hasParts = hasParts(part)
 		h.timeline.Store(new(outvote.TimelineOf(part)))
 		return nil
