@@ -192,7 +192,8 @@ func testSalvagePrefersTheLatestPrimary(t *testing.T) {
 	n4.openAccount("kept")
 
 	each(majority, (*member).crash)
-	n4.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(`{"procedure": "open", "params": {"id": "unanswered", "owner": "O", "balance": 1}}`))
+	const unanswered = `{"procedure": "open", "params": {"id": "unanswered", "owner": "O", "balance": 1}}`
+	n4.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(unanswered))
 	each(deposed, (*member).crash)
 	each(majority, (*member).start)
 	n1.openAccount("lost")

@@ -35,7 +35,9 @@ func (mon *Monitor) Status() api.ClusterStatus {
 	reports := recentReports(cat, mon.ReportOf)
 	s.Mirrors, s.Latency = mirrorsOf(cat, reports), mergeLatency(recentReports(cat, mon.CachedReport))
 	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
-	s.Troubles = slices.Concat(mon.rivalTroubles(cat), ofSites, withoutEchoes(diagnose(withoutHealth(s, stopped)), cat), workloadTroubles(&s, cat, reports, mon.Self.Clock.Now()))
+	ofHealth := withoutEchoes(diagnose(withoutHealth(s, stopped)), cat)
+	ofWorkload := workloadTroubles(&s, cat, reports, mon.Self.Clock.Now())
+	s.Troubles = slices.Concat(mon.rivalTroubles(cat), ofSites, ofHealth, ofWorkload)
 	nameCauses(&s, reports)
 	if subjects, ok := mon.Hooks.(subjectHooks); ok {
 		subjects.CompleteStatus(&s, cat, reports)

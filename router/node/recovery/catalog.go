@@ -33,8 +33,8 @@ func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
 		return p, err
 	}
 	if rivals := monitor.Rivals(cat, rp.Monitor.LastReports()); len(rivals) > 0 {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("this keeps the catalog of %s, and gives up that of %s: to keep the other one, ask one of its nodes with --server",
-			p.Node, api.JoinNames(rivals, "and")))
+		const choice = "this keeps the catalog of %s, and gives up that of %s: to keep the other one, ask one of its nodes with --server"
+		p.Warnings = append(p.Warnings, fmt.Sprintf(choice, p.Node, api.JoinNames(rivals, "and")))
 	}
 	p.Warnings = append(p.Warnings, api.RevokedTokensWarning)
 	return p, nil
@@ -98,11 +98,12 @@ func (rp *Planner) acceptRenewal(ctx context.Context, r *datadir.Renewal) error 
 	if sys == nil {
 		return &api.Problem{Code: "starting", Detail: "the node that has the best copy of the catalog is starting"}
 	}
+	quickly := recoverQuestion{Group: catalog.SystemGroup, Quick: true}
 	switch {
 	case r.Era > 0 && (sys.Shard == r.Shard || sys.State.Position().Incarnation >= r.Catalog):
 		return nil // a repeated order
 	case r.Era > 0 && r.Replica == sys.Log.Replica(): // the failover has fenced the catalog
-	case rp.hasMajority(ctx, sys.Log) && !majorityIsNoHelp(rp.askNodes(ctx, rp.Catalog.Current().Nodes, recoverQuestion{Group: catalog.SystemGroup, Quick: true})):
+	case rp.hasMajority(ctx, sys.Log) && !majorityIsNoHelp(rp.askNodes(ctx, rp.Catalog.Current().Nodes, quickly)):
 		return &api.Problem{Code: "quorum_present", Group: catalog.SystemGroup, Detail: "the majority of the catalog answers: there is nothing to recover"}
 	case r.Replica != sys.Log.Replica() || r.Catalog != sys.State.Position().Incarnation+1 || r.Shard < catalog.RenewedShard:
 		return changedPlan(catalog.SystemGroup)

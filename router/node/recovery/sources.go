@@ -135,7 +135,10 @@ func (rp *Planner) planOn(ctx context.Context, cat *catalog.Catalog, g catalog.G
 		}
 		// A node that has lost the catalog may still run the predecessor of its replica.
 		if p, _ := cat.Replica(g.Name, row.ID); g.Name != catalog.SystemGroup && a.Open && !a.Unready && a.Shard == g.Shard && a.Replica < p.ID && a.LastIndex > 0 && (a.Replaced == nil || a.Replaced.End() < a.LastIndex) {
-			a.Replaced = &reconcile.ReplacedReplica{Replica: a.Replica, Revision: a.Revision, Applied: a.Applied, LastIndex: a.LastIndex, LastTerm: a.LastTerm, Term: a.LastTerm}
+			a.Replaced = &reconcile.ReplacedReplica{
+				Replica: a.Replica, Revision: a.Revision, Applied: a.Applied,
+				LastIndex: a.LastIndex, LastTerm: a.LastTerm, Term: a.LastTerm,
+			}
 			answers[row.ID] = a
 		}
 	}
