@@ -23,10 +23,11 @@ func TestSlowTheConsoleShowsTheClustersBackup(t *testing.T) {
 	v.open("#/") // the list of folders is seldom refreshed
 	v.open("#/backups")
 	v.sees("#cluster-folders", "current")
+	// The command is complete as soon as the folders are shown. It doesn't wait for the next status.
+	shown := v.evaluate("the command", `return document.querySelector("#whole-cluster pre").innerText`)
 	v.audit("cluster-backup")
 
 	restored, _ := newNodes(t, env, "m1")
-	shown := v.evaluate("the command", `return document.querySelector("#whole-cluster pre").innerText`)
 	must(t, strings.Fields(strings.Replace(shown, "ADDRESS", fmt.Sprint(restored.servers, " --timeout ", patience), 1))[1:]...)
 	v.load("http://" + restored.servers + "/console/")
 	v.sees(".troubles", "is paused")

@@ -11,17 +11,23 @@ const every = 10000; // milliseconds between refreshes; backups rarely change
 export function backups(page, _, state) {
   const whole = h("div", { id: "whole-cluster" }), folders = h("div", { id: "cluster-folders" });
   let locations = []; // only operators learn them
+  let latest = null;
+  const draw = status => {
+    latest = status;
+    fill(whole, status.outdated ? unknown("the cluster's backup") : wholeCluster(status.backup, locations));
+  };
   page.append(h("h1", { tabindex: -1 }, "Backups"), titled("The whole cluster", null, whole, folders), titled("Single groups", null,
     h("p", { class: "quiet" }, "The node with a group's backup task creates backups on a policy's schedule or on request. With the saved log, you can restore any time between two backups."),
     refreshing(every, async () => {
       const list = await call("GET", "/v1/backups"), there = new Set((state.status ?? await get("/v1/status")).groups.map(g => g.name));
       locations = list.places;
+      if (latest) draw(latest); // the command that restores names a location
       fill(folders, list.clusters && listing(["Folder", "Points", "Oldest", "Newest", "Encrypted"], list.clusters.map(f => folderRow(f, list.cluster)), ""));
       const names = [...new Set([...there, ...list.backups.map(b => b.group)])].sort();
       const tasks = await Promise.all(names.map(group => there.has(group) ? get("/v1/tasks/backup", { group }).catch(() => null) : null));
       return [places(list), names.map((g, i) => groupOf(g, list, tasks[i], there.has(g)))];
     }, needs("Operators and admins see backups."))));
-  return { title: "Backups", draw: status => fill(whole, status.outdated ? unknown("the cluster's backup") : wholeCluster(status.backup, locations)) };
+  return { title: "Backups", draw };
 }
 
 function wholeCluster(backup, locations) {
