@@ -235,10 +235,14 @@ const (
 	replaced   = "the node refused it and was replaced"
 )
 
+// noticeTime is how long a node may take to notice damage. Before Pebble reports a wrong checksum, it tries to undo
+// 327,680 bits in turn. For a file's part of 256 KiB that hashes 86 GB, which took 110 s on a busy machine.
+const noticeTime = 3 * time.Minute
+
 // survive waits until a node with damaged files is ready again, and returns how it recovered. from
 // is the size of its log when it was started.
 func (s *storm) survive(ctx context.Context, n *cluster.Node, from int64) (how string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
+	ctx, cancel := context.WithTimeout(ctx, noticeTime+cluster.StartTime)
 	defer cancel()
 	before, how := time.Now(), unaffected
 	one, err := s.cluster.ClientOf(n.HTTP)
