@@ -255,7 +255,7 @@ func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 		}
 		cfg.NonVoting = !votes
 	}
-	create := func(uint64, uint64) statemachine.IOnDiskStateMachine { return g.machine }
+	create := func(uint64, uint64) statemachine.IOnDiskStateMachine { return &lent{g.machine} }
 	if err := h.nh.StartOnDiskReplica(members, join, create, h.replica(cfg)); err != nil {
 		h.leave(g)
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, libraryError(err))

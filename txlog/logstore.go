@@ -117,6 +117,7 @@ type hardState struct {
 	held      raftpb.State // differs from written only in a newer commit index; empty if nothing is held back
 	heldSince time.Time    // when held was last empty
 	paced     pace         // limits reads for followers
+	term      EntryID      // the last answer of readTerm; empty after a write that may have replaced the entry
 	removals  removals
 }
 
@@ -170,6 +171,9 @@ func (s *logStore) prepareUpdate(u *raftpb.Update) (raftpb.Update, bool) {
 	key := replicaKey{u.ShardID, u.ReplicaID}
 	h := s.of(key)
 	needed := len(u.EntriesToSave) > 0 || !raftpb.IsEmptySnapshot(u.Snapshot)
+	if needed {
+		h.term = EntryID{}
+	}
 	if n := len(u.EntriesToSave); n > 0 {
 		h.paced.last = u.EntriesToSave[n-1].Index
 	}

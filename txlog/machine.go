@@ -145,6 +145,16 @@ func (m *machine) Close() error {
 	return m.sm.Close()
 }
 
+// lent is the library's hold on a machine, which ends with Close. The library keeps pointers to stopped
+// replicas in the unused end of a slice, so their states would stay in memory.
+type lent struct{ *machine }
+
+func (l *lent) Close() error {
+	m := l.machine
+	l.machine = nil
+	return m.Close()
+}
+
 func closed(ch <-chan struct{}) bool {
 	select {
 	case <-ch:

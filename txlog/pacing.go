@@ -13,6 +13,10 @@ import (
 // reads for followers return less at a time and are limited to a rate. The returned size stays
 // above the requested one, which tells the library that there is more.
 func (s *logStore) IterateEntries(entries []raftpb.Entry, size, shard, replica, low, high, most uint64) ([]raftpb.Entry, uint64, error) {
+	if asksForTerm(low, high, most) {
+		read, err := s.readTerm(replicaKey{shard, replica}, low)
+		return append(entries, read...), size, err
+	}
 	if most != libraryReadBytes || s.forFollower == nil || !s.forFollower(shard, replica, low) {
 		return s.ILogDB.IterateEntries(entries, size, shard, replica, low, high, most)
 	}

@@ -207,9 +207,10 @@ const (
 // receiveChunks hands the chunks of a snapshot to the library and answers each. If the disk is full
 // or broken, the library panics. That must stop the process, so the panic isn't recovered.
 func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
+	var frame []byte // the chunk has a copy of its data
 	for {
-		frame, err := c.ReadFrame()
-		if err != nil {
+		var err error
+		if frame, err = c.ReadFrameInto(frame); err != nil {
 			return
 		}
 		chunk, err := decodeChunk(frame)
