@@ -219,6 +219,8 @@ func (r *recovery) put(fs vfs.FS, key, val []byte) error {
 		if err != nil {
 			return err
 		}
+		// One sync of the whole table would stall the logs of all groups on this disk.
+		f = vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: r.opts.BytesPerSync})
 		lowest := len(r.opts.Levels) - 1 // the level of tables in an empty database
 		r.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), r.opts.MakeWriterOptions(lowest, r.db.TableFormat()))
 		r.tables = append(r.tables, path)

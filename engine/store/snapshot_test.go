@@ -429,3 +429,53 @@ func decodeAll(r io.Reader, w io.Writer) error {
 		}
 	}
 }
+
+// unsynced is a file system that notes the most that any file had written between two syncs.
+type unsynced struct {
+	vfs.FS
+	most atomic.Int64
+}
+
+type unsyncedFile struct {
+	vfs.File
+	fs    *unsynced
+	bytes int64
+}
+
+func (u *unsynced) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := u.FS.Create(name, category)
+	return &unsyncedFile{File: f, fs: u}, err
+}
+
+func (f *unsyncedFile) Write(p []byte) (int, error) {
+	f.bytes += int64(len(p))
+	f.fs.most.Store(max(f.fs.most.Load(), f.bytes))
+	return f.File.Write(p)
+}
+
+func (f *unsyncedFile) SyncData() error {
+	f.bytes = 0
+	return f.File.SyncData()
+}
+
+// One large sync would stall the logs on the same disk.
+func TestARecoverySyncsItsTablesInPieces(t *testing.T) {
+	from := open(t, vfs.NewMem())
+	defer from.Close()
+	b := from.NewBatch()
+	value, random := make([]byte, 64<<10), rand.NewChaCha8([32]byte{})
+	for i := range byte(100) {
+		_, _ = random.Read(value)
+		b.Set([]byte{'a', i}, value)
+	}
+	check(t, b.Commit())
+	check(t, b.Close())
+
+	fs := &unsynced{FS: vfs.NewMem()}
+	to := open(t, fs)
+	defer to.Close()
+	check(t, to.RecoverFrom(bytes.NewReader(save(t, from)), nil))
+	if most := fs.most.Load(); most > 2<<20 {
+		t.Errorf("%d bytes were written without a sync", most)
+	}
+}
