@@ -31,7 +31,7 @@ func NewCompiler() (*Compiler, error) {
 
 // NewCompilerIn is NewCompiler with an existing environment, because building one takes long.
 func NewCompilerIn(env *lang.Env) *Compiler {
-	c := &Compiler{env: env, scopes: newScopes(), values: map[string][]string{}}
+	c := &Compiler{env: withVersions(env), scopes: newScopes(), values: map[string][]string{}}
 	for _, v := range Variables() {
 		if v.Values != nil {
 			c.values[v.Name] = v.Values
@@ -69,6 +69,7 @@ type Policy struct {
 type expression struct {
 	*lang.Expr
 	outline lang.Outline
+	survey  lang.Survey
 }
 
 // Read parses and compiles a document.
@@ -125,6 +126,7 @@ func (c *Compiler) Compile(d *Document) (*Policy, []Problem) {
 	}
 	p.noteReads()
 	p.noteFields()
+	p.warnOfExpressions(c.env)
 	return p, nil
 }
 
@@ -190,6 +192,9 @@ func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, num
 		if of := problem.Object; (of == "node" || of == "group" || of == "task") && problem.Hint == "" {
 			hint = fmt.Sprintf(": a label is read as %s.labels.%s", of, problem.Field)
 		}
+		if strings.Contains(src, ".labels") && textBesideNumber.MatchString(problem.Error()) {
+			hint = ": a label is text, so write double(...) around it"
+		}
 		within := tree.Within{Line: problem.Line, Column: problem.Column}
 		at.Report(Problem{Fault: tree.Invalid, Detail: problem.Error() + hint, Snippet: problem.Snippet, Within: within})
 		return nil
@@ -215,7 +220,7 @@ func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, num
 	if len(outline.Reads) == 0 {
 		constant(at, x, number)
 	}
-	return &expression{Expr: x, outline: outline}
+	return &expression{Expr: x, outline: outline, survey: c.env.Survey(src)}
 }
 
 // constant refuses an expression that reads no variable and so can't distinguish candidates.

@@ -30,6 +30,9 @@ type Decision struct {
 	// Recheck is the time until hold allows a better candidate; 0 if none is waiting for that.
 	Recheck time.Duration
 
+	// Gain says what improves if a copy leaves a node that may keep it.
+	Gain Gain
+
 	// Failures counts the expressions that failed: require of candidates that nothing else
 	// excluded, and prefer of those that remained.
 	Failures int
@@ -72,6 +75,7 @@ func (d *Decision) Reason() string {
 // and less otherwise, so it can be called several times per second.
 func (s *Set) Decide(in *Input) *Decision {
 	p := s.decides(in)
+	in = in.withoutMovingCopy()
 	return p.decide(in, p.judge(in, false))
 }
 
@@ -100,7 +104,11 @@ func (p *Policy) decide(in *Input, list []judged) *Decision {
 	}
 	c.keep()
 	c.fill()
-	c.improve()
+	if in.Task.Name == TaskCopy {
+		c.improveCopy()
+	} else {
+		c.improve()
+	}
 	c.release()
 	return c.Decision
 }
@@ -187,6 +195,8 @@ func (c *choosing) lost(holder string) (Cause, string) {
 		return Maintenance, holder + ": " + j.excluded
 	case j.eligible():
 		return Normal, holder + " holds another slot"
+	case c.in.Task.Name == TaskCopy && j.Node.Status == Available:
+		return Normal, holder + ": " + j.excluded
 	case j.Node.Failures != Failures{Unready: j.Node.Failures.Unready}, j.Node.Status != Available || j.Partition == nil || j.Partition.Diverged || j.Partition.Status == Unavailable:
 		return Recovery, holder + ": " + j.excluded
 	}
@@ -250,6 +260,8 @@ func (p *Policy) isBest(j *judged, ranked []*judged) string {
 		return "it fails on " + j.Node.Name + ", but no other node is better"
 	case len(ranked) == 1:
 		return j.Node.Name + " alone may hold it"
+	case ranked[0] == j && j.winsTie(ranked[1]) != "":
+		return j.winsTie(ranked[1])
 	case len(p.prefer) == 0:
 		return j.Node.Name + " may hold it, and nothing is preferred"
 	case ranked[0] == j && ranked[1].score < j.score:

@@ -18,6 +18,9 @@ type Decider struct {
 // Decide is like Set.Decide. The result must not be changed. If it is the same pointer as before,
 // nothing has changed.
 func (d *Decider) Decide(set *Set, in *Input) *Decision {
+	if in.Task.Name == TaskCopy { // its ties depend on more than current compares
+		return set.Decide(in)
+	}
 	if d.set == set && d.current(in) {
 		return d.decision
 	}

@@ -60,6 +60,7 @@ type NotUsed struct {
 // why the other policies did not decide.
 func (s *Set) Explain(in *Input) (*Decision, *Explanation) {
 	p := s.decides(in)
+	in = in.withoutMovingCopy()
 	list := p.judge(in, true)
 	d := p.decide(in, list)
 	e := &Explanation{Group: in.Group.Name, Task: in.Task.Name, Kind: KindOf(in.Task.Name), Choice: d.Choice(), Reason: d.Reason(),

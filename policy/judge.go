@@ -18,6 +18,7 @@ type judged struct {
 	score    float64
 	spared   bool // it is the primary, and loses ties for backup and verify
 	failures int  // failed expressions before it was excluded
+	crowd    crowd
 
 	require, prefer []evaluated // only for an explanation
 }
@@ -51,6 +52,9 @@ func (p *Policy) judge(in *Input, explain bool) []judged {
 		j := &list[i]
 		j.excluded = p.exclusion(in, j.Candidate)
 		j.spared = (in.Task.Name == TaskBackup || in.Task.Name == TaskVerify) && j.Partition != nil && j.Partition.Role == RolePrimary
+		if in.Task.Name == TaskCopy {
+			j.crowd = in.crowdOf(&j.Node)
+		}
 		if j.eligible() || explain {
 			p.evaluate(in, j, &f, explain)
 		}
@@ -77,7 +81,7 @@ func (p *Policy) exclusion(in *Input, c *Candidate) string {
 		case c.Node.Dedicated != "" && c.Node.Dedicated != in.Group.Name:
 			return "the node is dedicated to the group " + c.Node.Dedicated
 		}
-		return ""
+		return c.Node.Failures.Barred
 	}
 	switch part := c.Partition; {
 	case part == nil:
@@ -101,9 +105,14 @@ func (p *Policy) exclusion(in *Input, c *Candidate) string {
 // evaluate evaluates a candidate's expressions: all of them for an explanation, otherwise up to the
 // first require that fails.
 func (p *Policy) evaluate(in *Input, j *judged, f *lang.Frame, explain bool) {
-	if p.reads[slotNode] {
-		f.Slots[slotNode] = p.scopes.node(&j.Node)
+	see := func(n *Node) {
+		if p.reads[slotNode] {
+			f.Slots[slotNode] = p.scopes.node(n)
+		}
 	}
+	see(&j.Node)
+	isBalancing := in.isBalancing()
+	mayBeBusy := isBalancing && j.Node.Name == in.Holders[0].Node // it keeps its copy if only its load fails require
 	if p.reads[slotPartition] {
 		f.Slots[slotPartition] = p.scopes.partition(j.Partition)
 	}
@@ -113,13 +122,18 @@ func (p *Policy) evaluate(in *Input, j *judged, f *lang.Frame, explain bool) {
 	f.Meter.Used, f.Meter.Limit = 0, MaxCandidateCost
 	for i, x := range p.require {
 		v, fault := x.Eval(f)
+		if mayBeBusy && !isTrue(v, fault) {
+			see(j.Node.withoutLoad())
+			v, fault = x.Eval(f)
+			see(&j.Node)
+		}
 		if explain {
 			j.require = append(j.require, evaluated{value: v, fault: fault})
 		}
 		if j.eligible() && (fault != nil || v.Kind() != value.Bool) {
 			j.failures++
 		}
-		if ok := fault == nil && v.Kind() == value.Bool && v.Bool(); !ok && j.eligible() {
+		if !isTrue(v, fault) && j.eligible() {
 			j.excluded = "require fails: " + p.Require[i]
 			if fault != nil {
 				j.excluded += " (" + fault.Message() + ")"
@@ -128,6 +142,9 @@ func (p *Policy) evaluate(in *Input, j *judged, f *lang.Frame, explain bool) {
 		if !explain && !j.eligible() {
 			return
 		}
+	}
+	if isBalancing && len(p.prefer) > 0 {
+		see(j.Node.forBalancing())
 	}
 	for i, x := range p.prefer {
 		v, fault := x.Eval(f)
@@ -143,6 +160,10 @@ func (p *Policy) evaluate(in *Input, j *judged, f *lang.Frame, explain bool) {
 			j.prefer = append(j.prefer, evaluated{value: v, fault: fault, share: share})
 		}
 	}
+}
+
+func isTrue(v value.Value, fault *lang.Fault) bool {
+	return fault == nil && v.Kind() == value.Bool && v.Bool()
 }
 
 // holderAs returns the holder that expressions see. If there are several, it is the candidate
@@ -197,7 +218,12 @@ func rank(list []judged) []*judged {
 
 // byMerit sorts the better candidate first.
 func byMerit(a, b *judged) int {
-	return cmp.Or(cmp.Compare(b.score, a.score), order(!a.spared, !b.spared))
+	return cmp.Or(
+		cmp.Compare(b.score, a.score),
+		order(!a.spared, !b.spared),
+		cmp.Compare(a.crowd.inZone, b.crowd.inZone),
+		cmp.Compare(a.crowd.onNode, b.crowd.onNode),
+	)
 }
 
 func find(list []judged, node string) *judged {

@@ -98,7 +98,9 @@ func expressionsTable(t *testing.T) string {
 		{"1.0 / double(1 + group.zones[node.labels.zone])", "the fewer copies in its zone the better"},
 		{"node.name == task.holder", "the current holder"},
 		{"group.labels.tier == 'gold' ? node.labels.tier == 'gold' : true", "a condition for some groups"},
-		{"node.version.matches('^1[.][4-9]')", "a version by a pattern"},
+		{"double(node.labels.cores) >= 16", "a number in a label; it fails if the label is missing"},
+		{"double(node.labels.cores) / 64.0", "the more cores the better, up to 64"},
+		{"version(node.version) >= version('0.10')", "a version, also in a label"},
 	} {
 		if _, problems := c.Read([]byte(fmt.Sprintf("{\"policy\": \"p\", \"task\": \"backup\", \"prefer\": [{\"expr\": %q}]}", e[0]))); problems != nil {
 			t.Error(e[0], problems)

@@ -71,6 +71,9 @@ type Node struct {
 
 	Dedicated string // the only group that may have copies here; empty: any group
 
+	// Site is set if the cluster has a standby site, because two sites may use the same names for their zones.
+	Site string
+
 	Failures Failures // of the task to decide on
 }
 
@@ -125,8 +128,10 @@ type Input struct {
 	Now        time.Time
 	Group      Group
 	Task       Task
-	Holders    []Holder // by slot; for primary, the leader
+	Holders    []Holder // by slot; for primary, the leader; for copy, the node that the copy leaves
 	Candidates []Candidate
+
+	moving *Partition // see withoutMovingCopy
 }
 
 // Clone returns a deep copy.
@@ -172,6 +177,9 @@ func (in *Input) Do(d *Decision) *Input {
 	out.Holders = out.Holders[:min(d.Count, len(out.Holders))]
 	if in.Task.Name == TaskPrimary {
 		out.lead(d.Choice())
+	}
+	if in.Task.Name == TaskCopy && len(d.Slots) > 0 {
+		out.moveCopy(d.Slots[0])
 	}
 	return out
 }

@@ -28,6 +28,9 @@ func readOverrides(at tree.Cursor) Overrides {
 	return Overrides{nodes: at}
 }
 
+// Any reports whether a node is overridden.
+func (o Overrides) Any() bool { return o.nodes.Here() }
+
 // Apply returns the changed input, with the group's counts computed again. An unknown node is a
 // problem.
 func (o Overrides) Apply(in *Input) (*Input, []Problem) {

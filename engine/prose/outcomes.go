@@ -24,6 +24,12 @@ func RecordedGroup(source string) (group string, ok bool) {
 	return strings.CutPrefix(source, RecordingOf)
 }
 
+// ChangeUnderWay begins the reason why a schema would wait, if the group is changing to that very schema.
+const ChangeUnderWay = "this change is under way already"
+
+// JoinsChange reports whether a dry run's reason says that.
+func JoinsChange(held string) bool { return strings.HasPrefix(held, ChangeUnderWay) }
+
 // UntilCorrected is in a schema's plan, for a rule of a role that stops working.
 const UntilCorrected = "will permit nothing until the role is corrected"
 
