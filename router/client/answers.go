@@ -104,6 +104,8 @@ type Status struct {
 	InDoubt  []InDoubt `json:"in_doubt,omitempty"`
 	// Backup is nil unless a node backs up the whole cluster.
 	Backup *ClusterBackup `json:"backup,omitempty"`
+	// Moves are the first of those that Client.Moves lists.
+	Moves []Move `json:"moves,omitempty"`
 
 	Raw json.RawMessage `json:"-"`
 }

@@ -29,6 +29,7 @@ export type { LiveOptions, LiveQuery, WatchOptions } from "./live.js";
 export type { Delivery, Message, Received, ReceiveOptions } from "./messages.js";
 export { type CallOptions, type Key, type KeyValue, newId, type ReadOptions, type WriteOptions } from "./options.js";
 export type { PageOptions, TableOptions } from "./rows.js";
+export { groupFor } from "./series.js";
 export { decode, type Scalar, type Shape } from "./shape.js";
 export type {
   Column,

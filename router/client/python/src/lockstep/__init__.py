@@ -29,6 +29,7 @@ from ._headers import trace
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
 from ._retry import Response
+from ._series import group_for
 from ._sql import AsyncSQLRows, Column, SQLResult, Statement, StatementResult
 from ._stream import AsyncStream
 from ._task import AsyncTask, Held
@@ -95,6 +96,7 @@ __all__ = [
     "Unavailable",
     "Upload",
     "decode",
+    "group_for",
     "new_id",
     "trace",
 ]
