@@ -28,6 +28,9 @@ type ClusterStatus struct {
 	Mirrors []MirrorStatus `json:"mirrors,omitempty"`
 	// Backup is missing unless a node backs up the whole cluster.
 	Backup *ClusterBackup `json:"backup,omitempty"`
+	// Moves are the first of those that GET /v1/moves lists. MovesPaused means that no automatic one begins.
+	Moves       []Move `json:"moves,omitempty"`
+	MovesPaused bool   `json:"moves_paused,omitempty"`
 	// Troubles are sorted by severity, worst first.
 	Troubles []Trouble `json:"troubles,omitempty"`
 	// InDoubt has the oldest transactions in doubt of each group.

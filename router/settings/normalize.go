@@ -31,13 +31,13 @@ func normalJSON(key string, raw json.RawMessage) json.RawMessage {
 
 func normal(key, text string) any {
 	switch key {
-	case "last_copy":
+	case "last_copy", KeyMoves:
 		return strings.ToLower(strings.TrimSpace(text))
 	case "heartbeat_retries", KeyTimersPerSecond:
 		if n, err := strconv.Atoi(text); err == nil {
 			return n
 		}
-	case "replace_after", "heartbeat", "heartbeat_timeout", "key_retention":
+	case "replace_after", "heartbeat", "heartbeat_timeout", "key_retention", KeyHealAfter:
 		if _, err := time.ParseDuration(text); err == nil {
 			return text
 		}

@@ -46,6 +46,9 @@ type Settings struct {
 	ReplaceAfter time.Duration
 	Supervision  supervision.Config
 	KeyRetention time.Duration
+	// Moves says which copies move by themselves. HealAfter is how long a node must be silent for that.
+	Moves     string
+	HealAfter time.Duration
 	// TimersPerSecond limits delayed calls and runs of schedules together.
 	TimersPerSecond int
 	Files           Files
@@ -58,6 +61,7 @@ type Settings struct {
 func Defaults() Settings {
 	return Settings{
 		LastCopy: LastCopyStop, ReplaceAfter: time.Minute, Supervision: supervision.Defaults(), KeyRetention: 24 * time.Hour,
+		Moves: MovesManual, HealAfter: defaultHealAfter,
 		TimersPerSecond: 20_000, Files: Files{Quota: 100 << 30, Folders: map[string]Folder{}},
 	}
 }
@@ -83,6 +87,12 @@ func forms() []form {
 		{"replace_after", func(raw json.RawMessage, s *Settings) error {
 			return span(raw, &s.ReplaceAfter, minReplaceAfter, maxReplaceAfter)
 		}, func(s *Settings) any { return Span(s.ReplaceAfter) }},
+		{KeyMoves, func(raw json.RawMessage, s *Settings) error {
+			return oneOf(raw, &s.Moves, MovesManual, MovesHeal, MovesBalance)
+		}, func(s *Settings) any { return s.Moves }},
+		{KeyHealAfter, func(raw json.RawMessage, s *Settings) error {
+			return span(raw, &s.HealAfter, minHealAfter, maxHealAfter)
+		}, func(s *Settings) any { return Span(s.HealAfter) }},
 		{"heartbeat", func(raw json.RawMessage, s *Settings) error {
 			return span(raw, &s.Supervision.Interval, supervision.MinInterval, supervision.MaxInterval)
 		}, func(s *Settings) any { return Span(s.Supervision.Interval) }},
@@ -168,6 +178,10 @@ func Parse(raw []byte) (Settings, []Problem) {
 			problems = append(problems, Problem{"/heartbeat_timeout", err.Error()})
 		}
 	}
+	if s.LastCopy == LastCopyServe && s.Moves != MovesManual {
+		problems = append(problems, Problem{"/" + KeyMoves, movesBesideWitnesses(s.Moves)})
+		s.Moves = MovesManual
+	}
 	return s, problems
 }
 
@@ -196,6 +210,7 @@ func Merge(before, change []byte) ([]byte, []Problem) {
 		}
 		merged[key] = normalJSON(key, v)
 	}
+	endHealingForWitnesses(old, merged, next)
 	raw, err := json.Marshal(merged) // keys are sorted, so equal settings have equal text
 	if err != nil {
 		return nil, []Problem{{"", err.Error()}}
@@ -211,6 +226,10 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 	out := map[string]any{}
 	for _, f := range forms() {
 		out[f.key] = f.show(&s)
+	}
+	if s.Moves == "" { // see WithoutMoves
+		delete(out, KeyMoves)
+		delete(out, KeyHealAfter)
 	}
 	return json.Marshal(out)
 }

@@ -19,7 +19,7 @@ func TestSettingsAreMerged(t *testing.T) {
 		{change: `{"key_retention": "2d", "last_copy": "SERVE", "heartbeat": "50 ms"}`, want: `{"heartbeat":"50ms","key_retention":"48h","last_copy":"serve"}`},
 		{change: `{"key_retention": "90d"}`, wrong: "/key_retention: a duration from 1m to 744h is wanted"},
 		{change: `{"heartbeat": null}`, want: `{"key_retention":"48h","last_copy":"serve"}`},
-		{change: `{"hartbeat": "1s"}`, wrong: "/hartbeat: there is no such setting; there are last_copy, replace_after, heartbeat,"},
+		{change: `{"hartbeat": "1s"}`, wrong: "/hartbeat: there is no such setting; there are last_copy, replace_after, moves, heal_after, heartbeat,"},
 		{change: `{"heartbeat": 100}`, wrong: `/heartbeat: a duration as text is wanted, such as "10ms"`},
 		{change: `{"heartbeat": "1s"}`, wrong: "/heartbeat_timeout: heartbeat_timeout is 300ms; it is at least twice the heartbeat of 1s, for one may be late"},
 		{change: `{"timers_per_second": 0}`, wrong: "/timers_per_second: a whole number from 1 to 1000000 is wanted"},
@@ -48,8 +48,8 @@ func TestSettingsAreMerged(t *testing.T) {
 	}
 	s, _ := settings.Parse(now)
 	all, err := json.Marshal(s)
-	want := `{"file_folders":{},"file_quota":"100GiB","heartbeat":"100ms","heartbeat_retries":3,"heartbeat_timeout":"300ms","key_retention":"48h","last_copy":"serve","replace_after":"1m",` +
-		`"timers_per_second":20000,"update_windows":[{"deny":"updates","from":"22:00","to":"02:00","days":"sat"}]}`
+	want := `{"file_folders":{},"file_quota":"100GiB","heal_after":"10m","heartbeat":"100ms","heartbeat_retries":3,"heartbeat_timeout":"300ms","key_retention":"48h","last_copy":"serve",` +
+		`"moves":"manual","replace_after":"1m","timers_per_second":20000,"update_windows":[{"deny":"updates","from":"22:00","to":"02:00","days":"sat"}]}`
 	if err != nil || string(all) != want {
 		t.Errorf("shown as %s (%v), want %s", all, err, want)
 	}
