@@ -72,6 +72,17 @@ func stampPrimary(rq *Request, f *localGroup) {
 	}
 }
 
+// stampDistantPrimary is stampPrimary for transactions that this node forwards. Without it, a client would
+// keep the extra hop, also after a copy has moved away from the node that it took for the primary.
+func (s *Server) stampDistantPrimary(rq *Request) {
+	if s.cfg.PrimaryAddress == nil || rq.viewer().strangerIn(rq.Group) {
+		return
+	}
+	if address := s.cfg.PrimaryAddress(rq.Group); address != "" {
+		rq.HTTP.Response.Header.SetCanonical(headerPrimary, []byte(address))
+	}
+}
+
 // Answer responds with JSON. It is not meant for the hot path.
 func (rq *Request) Answer(status int, doc any) *api.Problem {
 	body, err := api.Marshal(doc)

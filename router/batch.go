@@ -84,6 +84,8 @@ func (s *Server) postBatch(rq *Request) *api.Problem {
 		if !rq.viewer().strangerIn(rq.Group) {
 			stampPrimary(rq, f)
 		}
+	} else {
+		s.stampDistantPrimary(rq)
 	}
 	rq.HTTP.SetContentTypeBytes(typeLines)
 	rq.HTTP.Response.Header.Set("X-Accel-Buffering", "no") // or nginx would keep answers until the slowest is there

@@ -63,6 +63,9 @@ type Config struct {
 	// Shard returns a number that changes when a group is recovered, restored or recreated, or 0 if there
 	// is no such group. It is optional.
 	Shard func(group string) uint64
+	// PrimaryAddress returns the HTTP address of a group's primary if that is another node, or "". Unlike a
+	// replica, it also knows the groups of other nodes. It is optional.
+	PrimaryAddress func(group string) string
 
 	// Applied returns a number that grows by one with each transaction that the node applies. Heavy
 	// SQL statements pause while it grows. It is optional.

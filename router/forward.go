@@ -82,6 +82,10 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 	}
 	switch {
 	case err == nil:
+		isNamed := rq.HTTP.Response.Header.PeekBytes(headerPrimary) != nil // a follower knows best
+		if writes && rq.has(Keyed) && !isNamed {
+			s.stampDistantPrimary(rq)
+		}
 		return nil
 	case errors.Is(err, api.ErrNotForwarded):
 		return otherwise

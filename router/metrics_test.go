@@ -2,7 +2,7 @@ package router
 
 import "testing"
 
-// The state of a group keeps its closed replica in memory, and nobody may ever read the metrics.
+// Nobody may ever read the metrics.
 func TestDeletedGroupsAreForgottenWithoutAScrape(t *testing.T) {
 	cluster := &fakeCluster{}
 	s, err := New(configOf(cluster))

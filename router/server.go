@@ -45,7 +45,7 @@ type Server struct {
 
 	ctx         context.Context // ends when the server closes
 	cancel      context.CancelFunc
-	localGroups sync.Map // group name → *localGroup
+	localGroups sync.Map // group name → *localGroup, which is nil after its replica has closed
 
 	opening sync.Mutex // held while adding to localGroups
 
@@ -224,19 +224,36 @@ func (s *Server) find(name string) (*localGroup, *api.Problem) {
 		return f, nil
 	}
 	if _, reopened := s.localGroups.Load(name); !reopened {
-		s.forgetDeleted() // each keeps its closed replica in memory
+		s.forgetDeleted()
 	}
 	f := &localGroup{Group: g, name: name, contention: newContention(), tally: s.metrics.tallyOf(name)}
 	f.rounds = newRounds(s.ctx, g.ReadIndex, s.cfg.Tick, s.metrics.rounds.Inc)
 	g.Watch(f.rounds.overdue)
 	s.localGroups.Store(name, f)
+	if c, ok := g.(closing); ok {
+		go s.release(f, c.Closed())
+	}
 	return f, nil
+}
+
+// closing is a Group that tells when its replica is closed.
+type closing interface{ Closed() <-chan struct{} }
+
+// release drops a group's state when its replica is closed, or a copy that has moved away would stay in memory.
+// The name stays, so that forgetDeleted finds its series.
+func (s *Server) release(f *localGroup, closed <-chan struct{}) {
+	select {
+	case <-closed:
+		s.localGroups.CompareAndSwap(f.name, f, (*localGroup)(nil))
+	case <-s.ctx.Done():
+	}
 }
 
 // cachedGroup returns the cached state of a group, unless its replica has been reopened.
 func (s *Server) cachedGroup(name string, g Group) *localGroup {
-	if held, ok := s.localGroups.Load(name); ok && held.(*localGroup).Group == g {
-		return held.(*localGroup)
+	held, _ := s.localGroups.Load(name)
+	if f, _ := held.(*localGroup); f != nil && f.Group == g {
+		return f
 	}
 	return nil
 }
