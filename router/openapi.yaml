@@ -15,7 +15,7 @@ info:
     or generated. Unknown parameters and invalid values are refused. The exceptions are `_`, and
     extra parameters on the routes for probes, scrapers and browsers (`/healthz?verbose`). A group's
     responses carry `Lockstep-Revision`, the revision that they reflect, and `Lockstep-Lag`, the
-    copy's last known lag behind its primary. If a follower returns the outcome of a single
+    copy's last known lag behind its primary. If another node than the primary returns the outcome of a single
     transaction, `Lockstep-Primary` has the primary's HTTP address. Sending the next one there saves a hop.
     A document or a line of a stream may begin with the byte order mark of UTF-8.
 
@@ -243,7 +243,7 @@ paths:
         `Lockstep-Revision`) and `body` (that of the single request).
         A line that the response lacks has an unknown outcome. If the batch is refused as a whole, no line was executed.
         The header `Lockstep-Revision` is from before the lines: for `min_revision`, use the `revision` of an outcome or a read.
-        Only a node with a copy of the group sends it, `Lockstep-Lag` and `Lockstep-Key-Window`. A follower adds
+        Only a node with a copy of the group sends it, `Lockstep-Lag` and `Lockstep-Key-Window`. Any node but the primary adds
         `Lockstep-Primary` if the caller has a role in the group.
       requestBody:
         required: true
@@ -2066,6 +2066,34 @@ paths:
       responses:
         '200': {description: Each candidate and the choice, content: {application/json: {schema: {$ref: '#/components/schemas/Explanation'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/moves:
+    get:
+      tags: [policies]
+      operationId: listMoves
+      summary: The copies that move to other nodes or wait to, and the latest moves
+      responses:
+        '200': {description: Those of the groups that the caller may see, content: {application/json: {schema: {$ref: '#/components/schemas/Moves'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/moves/explain:
+    post:
+      tags: [policies]
+      operationId: explainMoves
+      summary: The moves that another setting or policy would cause
+      description: Only an operator of the whole cluster may give a policy.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/MovesQuestion'}}}}
+      responses:
+        '200': {description: Nothing is changed, content: {application/json: {schema: {$ref: '#/components/schemas/Moves'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/moves/pause:
+    put:
+      tags: [policies]
+      operationId: pauseMoves
+      summary: Pause or resume the automatic moves of all groups
+      description: Moves that have begun finish.
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [paused], properties: {paused: {type: boolean}}}}}}
+      responses:
+        '200': {description: The moves afterwards, content: {application/json: {schema: {$ref: '#/components/schemas/Moves'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
 components:
   securitySchemes:
     bearer: {type: http, scheme: bearer, description: 'A token from `lockstep token create`, a session token, or the token of a task'}
@@ -2597,6 +2625,8 @@ components:
       properties:
         last_copy: {type: string, enum: [stop, serve], description: 'What happens when copies fail one after the other'}
         replace_after: {type: string}
+        moves: {type: string, enum: [manual, heal, balance], description: Which copies move to other nodes by themselves}
+        heal_after: {type: string, description: How long a node must be silent until its copies are replaced}
         heartbeat: {type: string}
         heartbeat_timeout: {type: string}
         heartbeat_retries: {type: integer, format: int64}
@@ -3119,6 +3149,43 @@ components:
         mirrors: {type: array, items: {$ref: '#/components/schemas/MirrorStatus'}}
         latency: {$ref: '#/components/schemas/Latency'}
         backup: {$ref: '#/components/schemas/ClusterBackup'}
+        moves: {type: array, items: {$ref: '#/components/schemas/Move'}, description: 'The first 20 of /v1/moves, running and blocked ones first'}
+        moves_paused: {type: boolean}
+    Moves:
+      type: object
+      required: [paused, moves, recent, modes, seen_by]
+      properties:
+        paused: {type: boolean}
+        moves: {type: array, items: {$ref: '#/components/schemas/Move'}, description: 'Those that run, and then the next one of each group, in the order in which they begin'}
+        recent: {type: array, items: {$ref: '#/components/schemas/Move'}, description: 'The latest automatic moves that have ended, the newest first'}
+        modes: {type: object, additionalProperties: {type: string}, description: 'The setting moves, by group'}
+        warnings: {type: array, items: {type: string}, description: 'What may surprise in the policies; only operators of the cluster get them'}
+        seen_by: {type: string, description: 'The leader of the catalog, if it answers'}
+        note: {type: string, description: Why another node has answered}
+    Move:
+      type: object
+      description: A copy that goes to another node.
+      required: [group, from, cause, reason, status]
+      properties:
+        group: {type: string}
+        from: {type: string}
+        to: {type: string, description: Missing if no node can take the copy}
+        cause: {type: string, enum: [heal, balance, operator]}
+        reason: {type: string}
+        status: {type: string, enum: [running, next, waiting, blocked, done, cancelled], description: 'A waiting move begins once its cause is gone, and a blocked one needs an operator'}
+        detail: {type: string, description: 'Why it waits, is blocked or was cancelled'}
+        do: {type: string, description: The remedy for a blocked move}
+        due: {type: string, format: date-time, description: 'When it begins, if it only waits for that time'}
+        began: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        progress: {$ref: '#/components/schemas/Progress'}
+        bytes: {type: integer, format: int64, description: The size of a copy on disk}
+    MovesQuestion:
+      type: object
+      properties:
+        as: {type: string, enum: [manual, heal, balance], description: Replaces the setting moves}
+        group: {type: string, description: 'The only group to which `as` applies'}
+        policy: {$ref: '#/components/schemas/Policy'}
     ClusterBackup:
       type: object
       description: 'The backup that nodes with backup.cluster make of the whole cluster.'

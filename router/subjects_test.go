@@ -11,6 +11,7 @@ import (
 	"lockstep/router/internal/callroutes"
 	"lockstep/router/internal/calls"
 	"lockstep/router/internal/clusterroutes"
+	"lockstep/router/internal/moveroutes"
 	"lockstep/router/routes/admin"
 	"lockstep/router/routes/timers"
 	"lockstep/router/routes/topics"
@@ -33,7 +34,8 @@ func subjectRoutes(cluster *router.FakeCluster) []router.Route {
 	}{FakeCluster: cluster}
 	services := admin.Services{Groups: cluster, Settings: cluster, Copies: cluster, Tasks: partly, Policies: partly}
 	noCalls := func(context.Context, string, bool) []calls.Report { return nil }
-	return slices.Concat(admin.Routes(services), topics.Routes(), timers.Routes(), callroutes.Routes(noCalls), clusterroutes.Routes(struct{ clusterroutes.Logs }{}, partly))
+	return slices.Concat(admin.Routes(services), topics.Routes(), timers.Routes(), callroutes.Routes(noCalls),
+		clusterroutes.Routes(struct{ clusterroutes.Logs }{}, partly), moveroutes.Routes(struct{ moveroutes.Mover }{}))
 }
 
 func TestMain(m *testing.M) {

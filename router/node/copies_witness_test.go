@@ -311,3 +311,21 @@ func TestSlowAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowANodeIsReplacedAfterAWitnessHasTakenItsPlace(t *testing.T) {
+	simulate(t, testANodeIsReplacedAfterAWitness)
+}
+
+func testANodeIsReplacedAfterAWitness(t *testing.T) {
+	nodes := serving(t, nil)
+	n1 := nodes[0]
+	l := startLoad(t, nodes[:2])
+	nodes[2].stop()
+	n1.until("a witness on n4 has the place of n3", func(g api.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
+	n1.refuses("POST", "/v1/nodes/n3/replace", `{"with": "n4"}`, 409, "node_in_use", "n4 has a witness")
+	l.through("n3 is replaced", func() {
+		n1.must("POST", "/v1/nodes/n3/replace", `{"with": "n5"}`)
+		n1.awaitHealed("n1", "n2", "n5")
+	})
+	l.stop(n1)
+}

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"time"
+	"weak"
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
@@ -192,7 +194,9 @@ func FirstCatalog(c *config.Config) {
 
 // CatalogVersion is the version of the catalog's schema as this node has read it.
 func (n *Node) CatalogVersion() (is, latest int64) {
-	return n.catalog.Current().Version, catalog.SchemaVersion
+	cat := n.catalog.Current()
+	_, latest = catalog.SchemaForFormat(catalog.Schema, catalog.SchemaVersion, cat.Format)
+	return cat.Version, latest
 }
 
 // LatestCatalog undoes FirstCatalog.
@@ -436,3 +440,12 @@ func (n *Node) RaiseCounter(ctx context.Context, name string, to uint64) error {
 
 // Catalog returns the catalog as this node has read it.
 func (n *Node) Catalog() *catalog.Catalog { return n.catalog.Current() }
+
+// WatchCopy returns a function that reports whether a group's present copy is still in memory.
+func (n *Node) WatchCopy(group string) (isInMemory func() bool) {
+	state := weak.Make(n.replicas.Get(group).State)
+	return func() bool {
+		runtime.GC()
+		return state.Value() != nil
+	}
+}

@@ -249,6 +249,9 @@ PUT /v1/policies/near  {"policy": "near", "task": "report", "prefer": [{"expr": 
 GET /v1/policies/near
 GET /v1/policies
 POST /v1/placements/explain  {"group": "bank", "task": "report"}
+GET /v1/moves
+POST /v1/moves/explain  {"as": "balance", "group": "bank"}
+PUT /v1/moves/pause  {"paused": false}
 DELETE /v1/policies/near
 DELETE /v1/tasks/report
 PUT /v1/tasks/web  {"group": "bank", "run": ["true"]}

@@ -8,6 +8,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/certs"
 	"lockstep/router/node/export"
+	"lockstep/router/node/internal/mover"
 	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/internal/salvage"
 	"lockstep/router/node/join"
@@ -52,6 +53,7 @@ type parts struct {
 	guard      *outvote.Guard
 	salvager   *salvage.Salvager
 	repairer   *repair.Repairer
+	mover      *mover.Service
 }
 
 // wire creates the parts above the catalog and connects them. None of them runs yet.
@@ -150,6 +152,11 @@ func (n *Node) wire() (err error) {
 		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups,
 		Reconciler: n.reconciler, Guard: n.guard, Repairer: n.repairer,
 	}
+	n.mover = mover.New(mover.Deps{
+		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Placer: n.placer,
+		Fenced: n.sites.Fenced,
+	})
+	n.placer.Moves = n.mover
 	n.guard.Replicas, n.guard.Monitor, n.guard.Remote, n.guard.Reconciler = n.replicas, n.monitor, n.remote, n.reconciler
 	return nil
 }

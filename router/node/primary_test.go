@@ -160,3 +160,19 @@ func TestFollowersNameThePrimarysAddress(t *testing.T) {
 		return named, slices.Equal(named, []string{primary, primary})
 	})
 }
+
+func TestANodeWithoutACopyNamesThePrimarysAddress(t *testing.T) {
+	t.Parallel()
+	nodes := sharedCluster(t, 3, 1)
+	const transaction = `{"steps": [{"require": {"expr": "true", "code": "never"}}]}`
+	for path, request := range map[string][2]string{
+		"/transactions": {"application/json", transaction},
+		"/batch":        {"application/x-ndjson", `{"transaction": ` + transaction + `}`},
+	} {
+		wait.Until(t, "the answer from "+path+" names n1", func() (string, bool) {
+			status, header, _ := nodes[2].ask("POST", nodes[2].bankPath()+path, request[0], []byte(request[1]))
+			address := header.Get("Lockstep-Primary")
+			return address, status == http.StatusOK && address == nodes[0].cfg.HTTP
+		})
+	}
+}

@@ -111,6 +111,13 @@ var alertCases = []alertCase{{
 	lowered: [][2]string{{"timers_behind_seconds) > 300", "timers_behind_seconds) > 3"}},
 	once:    func(c *faultyCluster) { c.n1.neglectTimers() },
 }, {
+	name:  "no node can take a lost copy",
+	fires: []string{"LockstepMoveBlocked"},
+	once: func(c *faultyCluster) {
+		c.n1.must("PUT", "/v1/groups/bank/settings", quickHealing)
+		c.n3.crash()
+	},
+}, {
 	name:  "a coordinator is lost during a hold",
 	fires: []string{"LockstepTransactionInDoubt"},
 	once: func(c *faultyCluster) {

@@ -38,6 +38,7 @@ func (n *Node) listSubjects() subject.List {
 		n.guard.Subject(),
 		n.check.Subject(),
 		dropSubject(),
+		n.mover.Subject(),
 	)
 }
 

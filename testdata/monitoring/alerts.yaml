@@ -301,6 +301,14 @@ groups:
           summary: 'The backup of the whole cluster is overdue, or no node writes it.'
           runbook: 'lockstep status shows the age of the newest point, and the error. Check the place for backups, and the nodes with backup.cluster.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepClusterBackupOverdue'
+      - alert: LockstepMoveBlocked
+        expr: max by (group) (lockstep_moves{status="blocked"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A copy of {{ $labels.group }} should move to another node, and cannot.'
+          runbook: 'lockstep partition moves says why, and what to do.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepMoveBlocked'
       - alert: LockstepClusterBackupUnchecked
         # LockstepClusterBackupOverdue finds that no node writes the backup.
         expr: max(lockstep_cluster_backup_check_age_seconds > lockstep_cluster_backup_check_max_age_seconds)

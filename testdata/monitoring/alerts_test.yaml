@@ -241,6 +241,17 @@ tests:
           runbook: 'lockstep status shows the last good check, and the error. lockstep backup verify checks the backup now, and lockstep cluster backup --full replaces it.',
           runbook_url: '/alerts/LockstepClusterBackupUnchecked'}}]}
       - {alertname: LockstepClusterBackupUnchecked, eval_time: 21m}
+  - name: A blocked move is reported, and one that only waits is not
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_moves{group="shop",cause="heal",status="blocked",instance="a"}', values: '1x10'}
+      - {series: 'lockstep_moves{group="bank",cause="heal",status="waiting",instance="a"}', values: '1x10'}
+    alert_rule_test:
+      - {alertname: LockstepMoveBlocked, eval_time: 4m}
+      - {alertname: LockstepMoveBlocked, eval_time: 6m, exp_alerts: [{exp_labels: {severity: warning, group: shop}, exp_annotations: {
+          summary: 'A copy of shop should move to another node, and cannot.',
+          runbook: 'lockstep partition moves says why, and what to do.',
+          runbook_url: '/alerts/LockstepMoveBlocked'}}]}
   - name: A cluster without such backups has no alert
     interval: 1m
     input_series:

@@ -21,7 +21,7 @@ export function backups(page, _, state) {
     refreshing(every, async () => {
       const list = await call("GET", "/v1/backups"), there = new Set((state.status ?? await get("/v1/status")).groups.map(g => g.name));
       locations = list.places;
-      if (latest) draw(latest); // the command that restores names a location
+      if (latest) draw(latest); // the restore command includes a location
       fill(folders, list.clusters && listing(["Folder", "Points", "Oldest", "Newest", "Encrypted"], list.clusters.map(f => folderRow(f, list.cluster)), ""));
       const names = [...new Set([...there, ...list.backups.map(b => b.group)])].sort();
       const tasks = await Promise.all(names.map(group => there.has(group) ? get("/v1/tasks/backup", { group }).catch(() => null) : null));

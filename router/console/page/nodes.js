@@ -5,6 +5,7 @@ import { h, fill, is, clock, number, percent, plural, refusal, span, to } from "
 import { beats, past, rate } from "./recent.js";
 import { beat, events } from "./charts.js";
 import { behind, calm, role } from "./map.js";
+import { moves } from "./moves.js";
 import { troubleList } from "./overview.js";
 import { act } from "./dialog.js";
 import { factList, roster } from "./parts.js";
@@ -14,8 +15,11 @@ import { renewed } from "./refresh.js";
 export const nodes = (page, [name]) => name ? detail(page, name) : list(page);
 
 function list(page) {
-  const head = h("div", { class: "head" }, h("h1", { tabindex: -1 }, "Nodes")), table = h("div");
-  page.append(head, table);
+  const head = h("div", { class: "head" }, h("h1", { tabindex: -1 }, "Nodes")), table = h("div"), moving = h("div", { id: "moves" });
+  let latest = null;
+  const drawMoves = () => fill(moving, !latest.outdated && moves(asked()));
+  const asked = renewed("/v1/moves", drawMoves);
+  page.append(head, h("div", { class: "stack airy" }, table, moving));
   return {
     title: "Nodes",
     draw(status) {
@@ -24,6 +28,8 @@ function list(page) {
       fill(table, roster(["Node", "Status", "Copies", "CPU", "Free memory", "Free disk", "Version", "Labels", "Actions"], status.nodes.map(n => row(n, status))),
         h("p", { class: "quiet" }, status.nodes.length === 1 && "A single node tolerates no failure. ", "To add a node, start it with ",
           h("code", null, "lockstep serve --join ADDRESS"), ". Drain a node before you stop it."));
+      latest = status;
+      drawMoves();
     },
   };
 }

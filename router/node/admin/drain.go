@@ -11,6 +11,7 @@ import (
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/router/node/replica"
+	"lockstep/router/settings"
 	"lockstep/txlog"
 )
 
@@ -98,27 +99,23 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 			return "", nil // already moving
 		}
 	}
-	c := adm.Placer.RankedCluster(cat, nil)
-	var to plan.Node
-	if row.Successor != 0 {
-		next, ok := cat.Node(row.Successor)
-		if !ok {
-			return fmt.Sprintf("the replacement node is gone: name another with lockstep node replace %s --with NODE", row.Name), nil
-		}
-		to = plan.Node{ID: uint64(next.ID), Name: next.Name}
-	} else {
-		var refused *plan.Refusal
-		if to, refused = c.Place(g.Name, uint64(row.ID)); refused != nil {
-			return refused.Detail, nil
-		}
-	}
 	old, _ := cat.Replica(g.Name, row.ID)
+	if adm.isArriving(cat, g, old) {
+		return adm.redirectMove(ctx, sys, cat, g, old)
+	}
+	c := adm.Placer.RankedCluster(cat, nil)
+	to, reason := destination(cat, c, g, row, row)
+	if reason != "" {
+		return reason, nil
+	}
 	doc := catalog.Call("add_partition", map[string]any{
 		"group": g.Name, "node": txlog.NodeID(to.ID).String(), "kind": kindAfter(old), "replaces": row.ID.String(), "from": "",
 	})
 	refused := c.Move(g.Name, row.Name, to.Name)
-	if _, has := cat.Replica(g.Name, txlog.NodeID(to.ID)); has {
-		// The successor already has a replica, so this one only has to leave.
+	there, has := cat.Replica(g.Name, txlog.NodeID(to.ID))
+	hasData := has && there.Kind != catalog.KindWitness && !there.Leaving && !there.Away
+	if hasData {
+		// The successor already has the data, so this one only has to leave.
 		refused = c.Remove(g.Name, row.Name)
 		doc = catalog.Call("leave_partition", map[string]any{"group": g.Name, "node": row.ID.String()})
 	}
@@ -129,6 +126,26 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 		return "", nil
 	}
 	return "", adm.Catalog.Apply(ctx, sys, doc)
+}
+
+// destination returns the drained node's successor, or else the best node for the replica on the node from.
+func destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.Group, from, drained catalog.Node) (to plan.Node, reason string) {
+	there, hasReplica := cat.Replica(g.Name, drained.Successor)
+	isSuccessorTaken := hasReplica && !there.Leaving
+	// The operator may have added that replica in the place of this one. After an automatic move, the group would shrink.
+	mayBeMeant := from.ID == drained.ID && g.Settings().Moves == settings.MovesManual
+	if drained.Successor != 0 && (!isSuccessorTaken || mayBeMeant) {
+		next, ok := cat.Node(drained.Successor)
+		if !ok {
+			return to, fmt.Sprintf("the replacement node is gone: name another with lockstep node replace %s --with NODE", drained.Name)
+		}
+		return plan.Node{ID: uint64(next.ID), Name: next.Name}, ""
+	}
+	to, refused := c.Place(g.Name, uint64(from.ID))
+	if refused != nil {
+		return to, refused.Detail
+	}
+	return to, ""
 }
 
 // BlockedDrains returns why nodes can't drain, by their ids. Only the catalog's leader knows.

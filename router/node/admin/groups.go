@@ -41,11 +41,13 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 		return adm.existing(ctx, cat, spec)
 	}
 	adm.Monitor.AskSilent(cat)
-	nodes, err := adm.ChooseNodes(cat, spec)
+	created := spec
+	created.Settings = SettingsOfNewGroup(cat, spec)
+	nodes, err := adm.ChooseNodes(cat, created)
 	if err != nil {
 		return api.GroupStatus{}, false, err
 	}
-	doc, err := createGroup(cat.Version, spec.Name, nodes, spec.Labels, spec.Settings)
+	doc, err := createGroup(cat.Version, spec.Name, nodes, spec.Labels, created.Settings)
 	if err != nil {
 		return api.GroupStatus{}, false, err
 	}

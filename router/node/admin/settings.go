@@ -23,7 +23,15 @@ const abortSettings = "changed_meanwhile"
 // GroupSettings returns all settings of a group.
 func (adm *Admin) GroupSettings(ctx context.Context, group string) (settings.Settings, error) {
 	g, err := adm.groupRow(ctx, group)
-	return g.Settings(), err
+	return adm.shown(g.Settings()), err
+}
+
+// shown leaves out the settings that the cluster's older nodes would refuse if a client sent them back.
+func (adm *Admin) shown(all settings.Settings) settings.Settings {
+	if adm.Catalog.Current().Format < engine.FormatTenants {
+		return all.WithoutMoves()
+	}
+	return all
 }
 
 func (adm *Admin) groupRow(ctx context.Context, group string) (catalog.Group, error) {
@@ -50,6 +58,10 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		if problems != nil {
 			return settings.Settings{}, settingsProblem(group, problems)
 		}
+		next, err = withoutIdleMoves(adm.Catalog.Current(), next)
+		if err != nil {
+			return settings.Settings{}, err
+		}
 		var stored map[string]any
 		if err := json.Unmarshal(next, &stored); err != nil {
 			return settings.Settings{}, err
@@ -74,7 +86,7 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		adm.Catalog.Refresh()
 		adm.Supervisor.Reassess()
 		all, _ := settings.Parse(next)
-		return all, nil
+		return adm.shown(all), nil
 	}
 }
 
@@ -143,7 +155,13 @@ func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]an
 	for _, s := range []struct {
 		key    string
 		format uint32
-	}{{settings.KeyFileFolders, engine.FormatFiles}, {settings.KeyFileQuota, engine.FormatFiles}, {settings.KeyTimersPerSecond, engine.FormatTimers}} {
+	}{
+		{settings.KeyFileFolders, engine.FormatFiles},
+		{settings.KeyFileQuota, engine.FormatFiles},
+		{settings.KeyTimersPerSecond, engine.FormatTimers},
+		{settings.KeyMoves, engine.FormatTenants},
+		{settings.KeyHealAfter, engine.FormatTenants},
+	} {
 		if _, ok := given[s.key]; ok && cat.Format < s.format {
 			return settingsProblem(group, []settings.Problem{{
 				Pointer: "/" + s.key,

@@ -57,6 +57,9 @@ func (bk *Manager) restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
 	settings = cmp.Or(settings, begin.Settings)
+	if !spec.WithSettings { // otherwise it moves its copies as the original did
+		spec.Settings = admin.SettingsOfNewGroup(bk.Catalog.Current(), spec.GroupSpec)
+	}
 	leftOut, err := takeSettings(&spec, settings)
 	if hasCatalogRows(begin.Group, settings) {
 		spec.Labels = callers.ReservedLabels(spec.Labels)

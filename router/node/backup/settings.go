@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 
 	"lockstep/router/api"
@@ -36,6 +37,7 @@ func takeSettings(spec *api.RestoreSpec, recorded string) (leftOut []string, err
 		spec.Settings, spec.Labels = settings, was.Labels
 		return nil, nil
 	}
+	maps.DeleteFunc(settings, func(key string, value any) bool { return reflect.DeepEqual(value, spec.Settings[key]) })
 	leftOut = slices.Sorted(maps.Keys(settings))
 	onlyReserved := len(was.Labels) == 1 && callers.IsReserved(was.Labels) // that label is never left out
 	if len(was.Labels) > 0 && !onlyReserved {

@@ -14,7 +14,7 @@ var Schema []byte
 // SchemaVersion counts the changes of Schema. The leader of the system group installs its own
 // schema if that is newer. The counter VersionCounter has the installed version.
 const (
-	SchemaVersion    = 17
+	SchemaVersion    = 18
 	LifecycleVersion = 8  // added draining, leaving and join tokens
 	AuditVersion     = 10 // added the audit log
 	RateVersion      = 11 // added rate limits
@@ -24,6 +24,7 @@ const (
 	StandbyVersion   = 15 // added copies without a vote, and sites
 	FunctionsVersion = 16 // added the functions of roles before format 8
 	RestoreVersion   = 17 // added the restore of a cluster
+	MovesVersion     = 18 // added automatic moves of copies
 	VersionCounter   = "catalog_schema"
 )
 
@@ -50,6 +51,7 @@ type Catalog struct {
 	Recoveries         []Recovery
 	Sites              Sites
 	Restore            Restore
+	Moves              Moves
 
 	// The join tokens, whether one is required, and whether that was ever set.
 	Tokens                      []JoinToken

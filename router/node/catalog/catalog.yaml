@@ -53,6 +53,22 @@ tables:
     key: [group, node]
     indexes:
       by_node: {columns: [node]}
+  # since 18
+  # Each group's latest automatic moves.
+  moves:
+    columns:
+      group:   {type: string}
+      id:      {type: int}        # the revision that began it
+      from:    {type: string}     # the ids of the two nodes
+      to:      {type: string}
+      cause:   {type: string}     # heal or balance
+      reason:  {type: string}
+      status:  {type: string}     # running, done or cancelled
+      detail:  {type: string}     # why it was cancelled
+      began:   {type: timestamp}
+      changed: {type: timestamp}  # when it got its status
+    key: [group, id]
+  # end
   # The active site and its standby. Both names are '' if the cluster has no standby.
   sites:
     columns:
@@ -228,7 +244,12 @@ procedures:
           expr: "params.replaces != ''"
           then:
             - get: {table: partitions, key: ["params.group", "params.replaces"], as: old}
-            - require: {expr: "old.state == ''", code: stale}
+            # until 17: - require: {expr: "old.state == ''", code: stale}
+            # since 18
+            - require: {expr: "old.state != 'leaving'", code: stale}
+            - scan: {table: partitions, prefix: ["params.group"], as: copies}
+            - require: {expr: "!copies.exists(p, p.replaces == params.replaces)", code: stale}
+            # end
       - if:
           expr: "params.from != ''"
           then:
@@ -241,6 +262,115 @@ procedures:
           table: partitions
           row: {group: "params.group", node: "params.node", replica: "counter.next", first: "0", kind: "params.kind", replaces: "params.replaces"}
     return: "counter.next"
+  # since 18
+  # Begins an automatic move like add_partition, if nothing has changed that the decision rests on.
+  # revision is that of the group's row, which has its settings. keep is the number of records to retain.
+  begin_move:
+    params: {group: string, revision: int, from: string, replica: int, to: string, cause: string, reason: string, keep: int,
+      audit_node: string, audit_action: string, audit_target: string, audit_detail: string, audit_keep: int}
+    steps:
+      - get: {table: counters, key: ["'moves_paused'"], as: paused, optional: true}
+      - get: {table: restore, key: ["1"], as: restored, optional: true}
+      - require: {expr: "(paused == null || paused.next == 0) && restored == null", code: stale}
+      - get: {table: groups, key: ["params.group"], as: group}
+      - require: {expr: "group._revision == params.revision", code: stale}
+      - get: {table: nodes, key: ["params.from"], as: source}
+      - get: {table: nodes, key: ["params.to"], as: target}
+      - require: {expr: "source.state == '' && target.state == '' && target.dedicated in ['', params.group]", code: stale}
+      - get: {table: partitions, key: ["params.group", "params.from"], as: old}
+      - require: {expr: "old.replica == params.replica && old.state == '' && old.kind != 'witness'", code: stale}
+      - scan: {table: partitions, prefix: ["params.group"], as: copies}
+      - require: {expr: "!copies.exists(p, copies.exists(q, p.replaces == q.node))", code: stale}
+      - scan: {table: moves, prefix: ["params.group"], as: earlier}
+      - require: {expr: "!earlier.exists(m, m.status == 'running')", code: stale}
+      - get: {table: counters, key: ["'replica/' + params.group"], as: counter}
+      - update: {table: counters, key: ["'replica/' + params.group"], set: {next: "row.next + 1"}}
+      - insert:
+          table: partitions
+          row: {group: "params.group", node: "params.to", replica: "counter.next", first: "0", kind: "old.kind", replaces: "params.from"}
+      - each:
+          in: earlier
+          as: m
+          index: i
+          do:
+            - if:
+                expr: "i <= earlier.size() - params.keep"
+                then:
+                  - delete: {table: moves, key: ["m.group", "m.id"]}
+      - insert:
+          table: moves
+          row:
+            group: "params.group"
+            id: "tx.revision"
+            from: "params.from"
+            to: "params.to"
+            cause: "params.cause"
+            reason: "params.reason"
+            status: "'running'"
+            detail: "''"
+            began: "tx.now"
+            changed: "tx.now"
+      - get: {table: counters, key: ["'audit'"], as: entries, optional: true}
+      - let: {number: "entries == null ? 1 : entries.next"}
+      - upsert: {table: counters, row: {name: "'audit'", next: "number + 1"}}
+      - delete: {table: audit, key: ["number - params.audit_keep"], optional: true}
+      - insert:
+          table: audit
+          row:
+            number: "number"
+            time: "tx.now"
+            caller: "''"
+            token: "''"
+            from: "''"
+            node: "params.audit_node"
+            action: "params.audit_action"
+            group: "params.group"
+            target: "params.audit_target"
+            status: "200"
+            detail: "params.audit_detail"
+            request: "''"
+  # Ends the record of an automatic move. With withdraw, its new replica leaves, unless that has taken over meanwhile.
+  close_move:
+    params: {group: string, id: int, status: string, detail: string, withdraw: bool,
+      audit_node: string, audit_action: string, audit_target: string, audit_detail: string, audit_keep: int}
+    steps:
+      - get: {table: moves, key: ["params.group", "params.id"], as: move}
+      - require: {expr: "move.status == 'running'", code: stale}
+      - if:
+          expr: "params.withdraw"
+          then:
+            - get: {table: partitions, key: ["params.group", "move.from"], as: old}
+            - get: {table: partitions, key: ["params.group", "move.to"], as: added}
+            - require: {expr: "old.state != 'leaving' && added.replaces == move.from", code: stale}
+            # A switch of sites gives its vote only to the new replica.
+            - update: {table: partitions, key: ["params.group", "move.from"], set: {kind: "added.kind == 'data' ? 'data' : row.kind"}}
+            - update: {table: partitions, key: ["params.group", "move.to"], set: {state: "'leaving'", replaces: "''"}}
+      - update: {table: moves, key: ["params.group", "params.id"], set: {status: "params.status", detail: "params.detail", changed: "tx.now"}}
+      - get: {table: counters, key: ["'audit'"], as: entries, optional: true}
+      - let: {number: "entries == null ? 1 : entries.next"}
+      - upsert: {table: counters, row: {name: "'audit'", next: "number + 1"}}
+      - delete: {table: audit, key: ["number - params.audit_keep"], optional: true}
+      - insert:
+          table: audit
+          row:
+            number: "number"
+            time: "tx.now"
+            caller: "''"
+            token: "''"
+            from: "''"
+            node: "params.audit_node"
+            action: "params.audit_action"
+            group: "params.group"
+            target: "params.audit_target"
+            status: "200"
+            detail: "params.audit_detail"
+            request: "''"
+  # Sets whether automatic moves may begin: paused is 1 or 0.
+  pause_moves:
+    params: {paused: int}
+    steps:
+      - upsert: {table: counters, row: {name: "'moves_paused'", next: "params.paused"}}
+  # end
   # Changes the kinds of a group's replicas, and adds those with replica 0. One replica must remain
   # that can be primary.
   arrange_partitions:
@@ -366,6 +496,14 @@ procedures:
                 as: r
                 do:
                   - delete: {table: runs, key: ["r.group", "r.task", "r.id"]}
+            # since 18
+            - scan: {table: moves, prefix: ["params.group"], as: moves_of_group}
+            - each:
+                in: moves_of_group
+                as: m
+                do:
+                  - delete: {table: moves, key: ["m.group", "m.id"]}
+            # end
             - delete: {table: counters, key: ["'replica/' + params.group"]}
             - delete: {table: groups, key: ["params.group"]}
   # Records a run and returns its id. A new run passes id 0.

@@ -34,7 +34,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 		{"counters", c.addCounter}, {"nodes", c.addNode}, {"groups", c.addGroup}, {"partitions", c.addReplica},
 		{"removed_nodes", c.addRemoved}, {"tasks", c.addTask}, {"policies", c.addPolicy}, {"tokens", c.addToken},
 		{"recoveries", c.addRecovery}, {"callers", c.addCaller}, {"roles", c.addRole}, {"session_keys", c.addSessionKey},
-		{"sites", c.addSite}, {"restore", c.addRestore},
+		{"sites", c.addSite}, {"restore", c.addRestore}, {"moves", c.addMove},
 	} {
 		if err := EachRow(v, t.table, t.add); err != nil {
 			return c, fmt.Errorf("read the catalog: %w", err)
@@ -58,6 +58,8 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.TokenDecided, c.TokenRequired = true, Number(row, "next") != 0
 	case EraCounter:
 		c.Sites.Era = uint64(Number(row, "next"))
+	case MovesPausedCounter:
+		c.Moves.Paused = Number(row, "next") != 0
 	case CallersCounter:
 		c.callers.on = Number(row, "next") != 0
 	default:

@@ -50,9 +50,9 @@ type RestoredTable struct {
 }
 
 // restoredCounters are the prefixes of the counters that keep names apart from earlier namesakes, and of
-// the one that keeps strangers from joining.
+// those that keep strangers from joining and copies from moving.
 func restoredCounters() []string {
-	return []string{RevisionCounter, EpochCounter, CreatedCounter, tokenCounter}
+	return []string{RevisionCounter, EpochCounter, CreatedCounter, tokenCounter, MovesPausedCounter}
 }
 
 // RestoredTables lists those tables. Tasks come last, because they need their groups.

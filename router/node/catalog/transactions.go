@@ -64,10 +64,10 @@ func (cs *Store) Apply(ctx context.Context, sys Executor, doc map[string]any) er
 	}
 	_, err = sys.Execute(ctx, raw)
 	cs.Refresh()
-	if err != nil {
-		return fmt.Errorf("%s: %w", doc["procedure"], err)
+	if name, ok := doc["procedure"]; ok && err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
-	return nil
+	return err
 }
 
 // ReplaceReplica replaces an old replica id in the catalog and returns the new one. If it was

@@ -21,6 +21,8 @@ type Overrides struct {
 	Trace func(group string) func(*program.Trace)
 	// Disk replaces the measurement of the disk.
 	Disk measure.Disk
+	// CPU replaces the measurement of the processors.
+	CPU func() float64
 	// CatalogSchema and CatalogVersion replace the built-in schema and its version.
 	CatalogSchema  []byte
 	CatalogVersion int64

@@ -12,6 +12,7 @@ package measure
 import (
 	"cmp"
 	"context"
+	"math/bits"
 	"sync"
 	"time"
 
@@ -48,12 +49,16 @@ func reserveOf(total uint64) uint64 {
 
 // Meter measures this machine. It is safe for concurrent use.
 type Meter struct {
+	// CPU replaces the measurement of the processors, unless it is nil. Set it before the first reading.
+	CPU func() float64
+
 	dir     string
 	disk    Disk
 	reserve uint64 // bytes that should stay free; 0: by the size of the disk
 
 	mu         sync.Mutex
 	last       Sample
+	space      Space
 	read       time.Time
 	busy, idle float64 // seconds of all processors at the last reading
 }
@@ -86,6 +91,26 @@ func (m *Meter) Sample() Sample {
 	return m.last
 }
 
+// Space is the size of a disk, and what is free of it above its reserve. Both are 0 if they are unknown.
+type Space struct {
+	Total int64 `json:"total"`
+	Room  int64 `json:"room"`
+}
+
+// Space returns the last reading of the disk. Room is rounded down by up to 3%, so that it seldom changes.
+func (m *Meter) Space() Space {
+	m.Sample()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.space
+}
+
+// roughly keeps the six leading bits of a number.
+func roughly(n uint64) int64 {
+	dropped := max(bits.Len64(n)-6, 0)
+	return int64(n >> dropped << dropped)
+}
+
 // Holds reports whether the disk has room for so many bytes more. A disk that can't be asked does.
 func (m *Meter) Holds(ctx context.Context, bytes int64) bool {
 	free, _, err := m.disk(ctx, m.dir)
@@ -101,7 +126,9 @@ func (m *Meter) Spares(ctx context.Context, bytes int64) bool {
 func (m *Meter) measure() {
 	ctx, cancel := context.WithTimeout(context.Background(), Every)
 	defer cancel()
-	if times, err := cpu.TimesWithContext(ctx, false); err == nil && len(times) == 1 {
+	if m.CPU != nil {
+		m.last.CPU = m.CPU()
+	} else if times, err := cpu.TimesWithContext(ctx, false); err == nil && len(times) == 1 {
 		t := times[0]
 		idle := t.Idle + t.Iowait
 		busy := t.User + t.System + t.Nice + t.Irq + t.Softirq + t.Steal
@@ -119,6 +146,7 @@ func (m *Meter) measure() {
 		if reserve == 0 {
 			reserve = reserveOf(total)
 		}
+		m.space = Space{Total: roughly(total), Room: roughly(free - min(free, reserve))}
 		if m.last.DiskLow { // ends only after some more room was freed, so that it doesn't flap
 			reserve += reserve / 4
 		}

@@ -51,6 +51,16 @@ func (mon *Monitor) LeaderOf(group string) (txlog.NodeID, bool) {
 	return row.ID, ok
 }
 
+// PrimaryAddress returns the HTTP address of a group's primary if that is another node, or "".
+func (mon *Monitor) PrimaryAddress(group string) string {
+	leader, known := mon.LeaderOf(group)
+	if !known || leader == mon.Self.ID {
+		return ""
+	}
+	row, _ := mon.Catalog.Current().Node(leader)
+	return row.HTTP
+}
+
 // PrimaryOf returns the name of a group's primary, or "".
 func (mon *Monitor) PrimaryOf(cat *catalog.Catalog, group string) string {
 	if g, ok := cat.Group(group); ok {

@@ -34,7 +34,7 @@ func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 	case policy.KindPush:
 		pl.pushToPlace(cat, group, task).Into(in)
 	case policy.TaskCopy:
-		in.Candidates, in.Holders = pl.freeNodes(cat, group), nil
+		in.Candidates, in.Holders = pl.copyCandidates(cat, group), nil
 	case policy.TaskBackup:
 		pl.BackupToPlace(cat, group).Into(in)
 	case policy.TaskPrimary:
@@ -116,13 +116,15 @@ func (pl *Placer) remoteInput(cat *catalog.Catalog, group string) (*policy.Input
 	return in, held
 }
 
-// freeNodes returns the nodes without a replica of the group.
-func (pl *Placer) freeNodes(cat *catalog.Catalog, group string) (out []policy.Candidate) {
+// copyCandidates returns all nodes, so that a question can also override those that have a replica of the group.
+func (pl *Placer) copyCandidates(cat *catalog.Catalog, group string) (out []policy.Candidate) {
 	states := pl.Monitor.States(catalog.SystemGroup)
 	for _, row := range cat.Nodes {
-		if !slices.ContainsFunc(cat.Replicas(group), func(p catalog.Replica) bool { return p.Node == row.ID }) {
-			out = append(out, pl.candidate(row, states))
+		c := pl.candidate(row, states)
+		if _, has := cat.Replica(group, row.ID); has {
+			c.Partition = &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
 		}
+		out = append(out, c)
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package placer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,8 +26,8 @@ type explained struct {
 	Note string `json:"note,omitempty"`
 }
 
-// Explain reports which node would hold a task, and why. It asks the group's primary, which makes
-// that decision. If no primary answers, it uses the local view, because the question matters most
+// Explain reports which node would hold a task, and why. It asks the node that decides: the group's primary,
+// or the catalog's leader for a copy. If that doesn't answer, it uses the local view, because the question matters most
 // during an outage. check may refuse the question's group.
 func (pl *Placer) Explain(ctx context.Context, question []byte, check func(group string) *api.Problem) (json.RawMessage, error) {
 	fresh := pl.Catalog.TryCatchUp(ctx)
@@ -37,8 +38,13 @@ func (pl *Placer) Explain(ctx context.Context, question []byte, check func(group
 	if _, _, problems := q.Ask(pl.PolicySet(), in); problems != nil {
 		return nil, catalog.InvalidDocument("the question", problems)
 	}
-	note := "no primary of the group is known"
-	if leader, ok := pl.Monitor.LeaderOf(q.Group); ok && leader == pl.Self.ID {
+	note, decider := "no primary of the group is known", "the group's primary"
+	leader, ok := pl.Monitor.LeaderOf(q.Group)
+	if q.Task == policy.TaskCopy {
+		note, decider = "no leader of the catalog is known", "the catalog's leader"
+		leader, ok = pl.Monitor.LeaderOf(catalog.SystemGroup)
+	}
+	if ok && leader == pl.Self.ID {
 		note = ""
 	} else if ok {
 		var doc json.RawMessage
@@ -49,7 +55,7 @@ func (pl *Placer) Explain(ctx context.Context, question []byte, check func(group
 		if err == nil || errors.As(err, &p) {
 			return doc, err
 		}
-		note = fmt.Sprintf("the group's primary, %s, does not answer", pl.Catalog.Current().NodeName(leader))
+		note = fmt.Sprintf("%s, %s, does not answer", decider, pl.Catalog.Current().NodeName(leader))
 	}
 	if note != "" {
 		note += ": this is how the node " + pl.Self.Config.Name + " sees it"
@@ -71,6 +77,10 @@ func (pl *Placer) ExplainLocal(ctx context.Context, question []byte) (json.RawMe
 }
 
 func (pl *Placer) explain(q *policy.Question, in *policy.Input, note string) (json.RawMessage, error) {
+	if q.Task == policy.TaskCopy && pl.Moves != nil {
+		next, remark := pl.Moves.CopyInput(q)
+		in, note = cmp.Or(next, in), strings.Trim(note+"; "+remark, "; ")
+	}
 	_, e, problems := q.Ask(pl.PolicySet(), in)
 	if problems != nil {
 		return nil, catalog.InvalidDocument("the question", problems)

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/engine/outcome"
+	"lockstep/policy"
 	"lockstep/policy/supervision"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -47,6 +48,14 @@ type Deps struct {
 	Monitor    Monitor
 	Remote     Remote
 	Membership Membership
+	// Moves is set once the part above exists. Without it, an explanation knows of no automatic move.
+	Moves Moves
+}
+
+// Moves is implemented by the service that moves copies.
+type Moves interface {
+	// CopyInput returns the input that decides on a group's next copy, and what else its reader should know.
+	CopyInput(q *policy.Question) (in *policy.Input, note string)
 }
 
 // Catalog is implemented by catalog.Store.

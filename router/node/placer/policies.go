@@ -105,6 +105,10 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 	if p.NamesStandbys() && pl.Catalog.ClusterFormat() < engine.FormatGuards {
 		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("partition.kind and the role standby need format %d, because older nodes would ignore the policy: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
 	}
+	if p.ComparesVersions() && pl.Catalog.ClusterFormat() < engine.FormatTenants {
+		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so version() needs", engine.FormatTenants)}
+	}
+	result.Warnings = slices.Concat(result.Warnings, pl.warningsInCluster(cat, p))
 	row, there := cat.Policy(put.Name)
 	if mistakes := p.Mistakes(row.Document); mistakes != nil {
 		return result, catalog.InvalidDocument("the policy", mistakes)
@@ -259,10 +263,20 @@ func (pl *Placer) everyTask(cat *catalog.Catalog) (list []*policy.Input) {
 			in.Recount()
 			list = append(list, in)
 		}
-		replicas := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}, Candidates: free}
-		list = append(list, replicas)
+		if len(free) > 0 { // otherwise it is only a warning, because the policy may be meant for nodes that are still to come
+			list = append(list, pl.idealCopyInput(cat, g))
+		}
 	}
 	return list
+}
+
+// idealCopyInput includes the nodes that have the group's copies, so that a policy may keep them there.
+func (pl *Placer) idealCopyInput(cat *catalog.Catalog, g catalog.Group) *policy.Input {
+	in := &policy.Input{Now: pl.Self.Clock.Now().UTC(), Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}}
+	for _, row := range cat.Nodes {
+		in.Candidates = append(in.Candidates, unmeasured(row, policy.Available))
+	}
+	return in
 }
 
 // idealCandidates returns the nodes with and without a replica of the group, as if all were

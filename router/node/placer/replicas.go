@@ -12,7 +12,7 @@ import (
 
 // Cluster describes the cluster for package plan.
 func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
-	c := &plan.Cluster{Standby: cat.Sites.Standby}
+	c := &plan.Cluster{Standby: cat.Sites.Standby, AwayStays: cat.Version < catalog.MovesVersion}
 	reports := map[txlog.NodeID]monitor.NodeReport{}
 	for _, row := range cat.Nodes {
 		if r, ok := pl.Monitor.ReportOf(row.ID); ok {
@@ -59,39 +59,54 @@ func (pl *Placer) catalogReplicas(cat *catalog.Catalog) []plan.Replica {
 // replicas. labels applies to a group that isn't in the catalog yet.
 func (pl *Placer) RankedCluster(cat *catalog.Catalog, labels map[string]string) *plan.Cluster {
 	c := pl.Cluster(cat)
-	c.Rank = func(g *plan.Group, from uint64) plan.Ranking { return pl.rankNodes(cat, g, from, labels) }
+	c.Rank = func(g *plan.Group, from uint64) plan.Ranking { return pl.rankNodes(cat, c, g, from, labels) }
 	return c
 }
 
 // rankNodes asks the policies to rank the nodes for a group's next replica. It ignores the replica
 // on the node from, which the new one replaces.
-func (pl *Placer) rankNodes(cat *catalog.Catalog, g *plan.Group, from uint64, labels map[string]string) plan.Ranking {
-	in := pl.rankInput(cat, g, from, labels)
+func (pl *Placer) rankNodes(cat *catalog.Catalog, c *plan.Cluster, g *plan.Group, from uint64, labels map[string]string) plan.Ranking {
+	in := pl.rankInput(cat, c, g, labels)
+	if from != 0 {
+		in.Holders = []policy.Holder{{Node: cat.NodeName(txlog.NodeID(from))}}
+	}
 	d, e := pl.PolicySet().Explain(in)
 	pl.CountFailures(d.Policy, g.Name, in.Task.Name, d.Failures)
 	r := plan.Ranking{Policy: e.Policy, Scores: map[uint64]float64{}, Refused: map[uint64]string{}}
 	for i := range e.Candidates {
 		x := &e.Candidates[i]
 		row, _ := cat.NodeNamed(x.Node)
-		if r.Scores[uint64(row.ID)] = x.Score; !x.Eligible {
+		r.Scores[uint64(row.ID)] = x.Score
+		if !x.Eligible {
 			r.Refused[uint64(row.ID)] = x.Reason
 		}
+	}
+	for _, name := range d.Best {
+		row, _ := cat.NodeNamed(name)
+		r.Order = append(r.Order, uint64(row.ID))
 	}
 	return r
 }
 
 // rankInput includes the nodes that already have a replica, because they determine the group's size
 // and zones.
-func (pl *Placer) rankInput(cat *catalog.Catalog, g *plan.Group, from uint64, labels map[string]string) *policy.Input {
+func (pl *Placer) rankInput(cat *catalog.Catalog, c *plan.Cluster, g *plan.Group, labels map[string]string) *policy.Input {
 	if row, ok := cat.Group(g.Name); ok {
 		labels = row.Labels
 	}
+	counts := map[uint64]int64{} // c may have replicas that are only planned
+	for _, other := range c.Groups {
+		for _, o := range other.Replicas {
+			counts[o.Node]++
+		}
+	}
 	in := &policy.Input{Now: pl.Self.Clock.Now().UTC(), Group: policy.Group{Name: g.Name, Labels: labels}, Task: policy.Task{Name: policy.TaskCopy}}
-	states := pl.Monitor.States(catalog.SystemGroup)
-	for _, row := range cat.Nodes {
-		x := pl.candidate(row, states)
+	for i, n := range pl.NodesForCopies(cat) {
+		id := uint64(cat.Nodes[i].ID)
+		x := policy.Candidate{Node: n}
+		x.Node.Partitions = counts[id] + catalogCopy
 		for _, o := range g.Replicas {
-			if txlog.NodeID(o.Node) != row.ID || o.Node == from || o.Leaving {
+			if o.Node != id || o.Leaving {
 				continue
 			}
 			x.Partition = &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
@@ -105,4 +120,22 @@ func (pl *Placer) rankInput(cat *catalog.Catalog, g *plan.Group, from uint64, la
 	}
 	in.Recount()
 	return in
+}
+
+// catalogCopy is a node's replica of the system group, which node.partitions includes.
+const catalogCopy = 1
+
+// NodesForCopies describes the catalog's nodes for the task copy, in their order. It counts their replicas in
+// the catalog, because reports lag behind the decisions that went before.
+func (pl *Placer) NodesForCopies(cat *catalog.Catalog) []policy.Node {
+	states := pl.Monitor.States(catalog.SystemGroup)
+	nodes := make([]policy.Node, len(cat.Nodes))
+	for i, row := range cat.Nodes {
+		nodes[i] = pl.candidate(row, states).Node
+		nodes[i].Partitions = int64(cat.CountOn(row.ID)) + catalogCopy
+		if cat.Sites.On() {
+			nodes[i].Site = row.Site()
+		}
+	}
+	return nodes
 }

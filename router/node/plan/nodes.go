@@ -6,9 +6,14 @@ import (
 )
 
 // groupsOn returns the groups that have a replica on a node, except replicas that are leaving.
+// One that a witness has replaced counts only if it can move, so that it doesn't hold back the others.
 func (c *Cluster) groupsOn(node uint64) (groups []*Group, names []string) {
 	for i := range c.Groups {
-		if o := c.Groups[i].on(node); o != nil && !o.Leaving {
+		o := c.Groups[i].onOrAway(node)
+		if c.AwayStays {
+			o = c.Groups[i].on(node)
+		}
+		if o != nil && !o.Leaving {
 			groups, names = append(groups, &c.Groups[i]), append(names, c.Groups[i].Name)
 		}
 	}
@@ -111,6 +116,8 @@ func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 		}
 		if r := checkOccupied(g, next); r != nil && r.Code == InProgress {
 			return r
+		} else if r != nil {
+			return refuse(InUse, "%s", r.Detail)
 		}
 		if g.on(next.ID) != nil {
 			return refuse(InUse, "node %s has a copy of group %s itself, and can't have that of %s as well: choose another node, or lockstep partition remove %s %s", with, g.Name, node, g.Name, node)
@@ -118,7 +125,7 @@ func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 		if r := c.checkEligible(g, next); r != nil && (r.Code != Dedicated || next.Dedicated != n.Dedicated) {
 			return r
 		}
-		if r := cmp.Or(c.checkVote(next, g.on(n.ID).Standby), c.checkMajority(g)); r != nil {
+		if r := cmp.Or(c.checkVote(next, g.onOrAway(n.ID).Standby), c.checkMajority(g)); r != nil {
 			return r
 		}
 	}

@@ -76,6 +76,11 @@ func (c *Cluster) best(g *Group, from uint64, fits func(*Node) bool) (best *Node
 	if len(candidates) == 0 {
 		return nil, refused
 	}
+	for _, id := range ranking.Order {
+		if i := slices.IndexFunc(candidates, func(n *Node) bool { return n.ID == id }); i >= 0 {
+			return candidates[i], ""
+		}
+	}
 	zones := map[string]int{}
 	for _, o := range g.Replicas {
 		if o.Node != from && !o.Leaving {

@@ -48,6 +48,8 @@ type Cluster struct {
 	Groups  []Group
 	Catalog []Replica // of the system group
 	Standby string    // the standby site, or empty
+	// AwayStays means that the catalog is too old to move a replica that a witness has replaced.
+	AwayStays bool
 
 	// Rank ranks the nodes for a group's next replica, which replaces the one on the node from (0
 	// for none). If Rank is nil, all nodes rank equally.
@@ -59,6 +61,8 @@ type Ranking struct {
 	Policy  string             // the deciding policy
 	Scores  map[uint64]float64 // by node: the highest comes first
 	Refused map[uint64]string  // why a node is excluded
+	// Order lists the other nodes, the best first. It settles ties, if it is set.
+	Order []uint64
 }
 
 // Refusal says why a change is not made, and what to do instead.
@@ -123,6 +127,23 @@ func (g *Group) on(node uint64) *Replica {
 		}
 	}
 	return nil
+}
+
+// onOrAway is like on, but also finds a replica that a witness has replaced. That has no vote.
+func (g *Group) onOrAway(node uint64) *Replica {
+	if slices.Contains(g.Away, node) {
+		return &Replica{Node: node}
+	}
+	return g.on(node)
+}
+
+// checkMovable refuses to move a replica that a witness has replaced, if the catalog can't record that.
+func (c *Cluster) checkMovable(g *Group, n *Node) *Refusal {
+	if !c.AwayStays || !slices.Contains(g.Away, n.ID) {
+		return nil
+	}
+	return refuse(InUse, "a witness has replaced the copy of group %s on node %s, and moving that needs format 9: "+
+		"run lockstep partition add %[1]s NODE, and then lockstep partition remove %[1]s %[2]s", g.Name, n.Name)
 }
 
 // Add checks that a node can take a replica of a group. It succeeds if the node already has one.
@@ -204,10 +225,11 @@ func (c *Cluster) Remove(group, node string) *Refusal {
 	if r != nil {
 		return r
 	}
-	if g.on(n.ID) == nil {
+	have := g.onOrAway(n.ID)
+	if have == nil {
 		return refuse(NotFound, "group %s has no copy on node %s", group, node)
 	}
-	if g.on(n.ID).Leaving {
+	if have.Leaving {
 		return nil
 	}
 	return c.without(g, n.ID)
@@ -215,7 +237,7 @@ func (c *Cluster) Remove(group, node string) *Refusal {
 
 // without checks that the group keeps its data and its majority without the node's replica.
 func (c *Cluster) without(g *Group, gone uint64) *Refusal {
-	leaving := g.on(gone)
+	leaving := g.onOrAway(gone)
 	name := c.byID(gone).Name
 	if !leaving.Votes {
 		if !slices.ContainsFunc(g.Replicas, func(o Replica) bool { return o.Node != gone && o.stays() }) {
@@ -277,7 +299,7 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 	if r := checkOccupied(g, next); r != nil && old != next {
 		return r
 	}
-	have, there := g.on(old.ID), g.on(next.ID)
+	have, there := g.onOrAway(old.ID), g.on(next.ID)
 	switch {
 	case old == next:
 		return refuse(AlreadyExists, "the copy is on node %s already", to)
@@ -290,11 +312,14 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 	case have.Leaving:
 		return refuse(NotFound, "the copy of group %s on node %s is being removed already: lockstep partition add %s %s", group, from, group, to)
 	}
+	if g.onOrAway(have.Replaces) != nil { // the copy that it replaces would stay
+		return refuse(InProgress, "the copy of group %s is still arriving on node %s: wait for that, or cancel it with lockstep partition remove %[1]s %[2]s", group, from)
+	}
 	if other := g.replacement(old.ID); other != nil { // a second move would leave an extra replica
 		at := c.byID(other.Node).Name
 		return refuse(AlreadyExists, "the copy of group %s on node %s is on its way to node %s already: cancel that with lockstep partition remove %s %s, or move it again when it has arrived", group, from, at, group, at)
 	}
-	if r := cmp.Or(c.checkEligible(g, next), c.checkVote(next, have.Standby)); r != nil {
+	if r := cmp.Or(c.checkMovable(g, old), c.checkEligible(g, next), c.checkVote(next, have.Standby)); r != nil {
 		return r
 	}
 	return c.checkMajority(g)

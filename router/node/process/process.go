@@ -63,6 +63,7 @@ func New(cfg config.Config, id txlog.NodeID) (*Process, error) {
 		failed:   make(chan error, 1),
 		reported: make(chan struct{}),
 	}
+	p.Meter.CPU = cfg.Overrides.CPU
 	p.Ctx, p.Cancel = context.WithCancel(context.Background())
 	return p, nil
 }

@@ -56,21 +56,24 @@ func (rc *Reconciler) reconcileCluster(ctx context.Context, sys *replica.Replica
 // upgradeSchema installs this version's schema if the catalog has none or an older one. Older nodes
 // keep working with it. A long change runs in steps, and the next call joins it.
 func (rc *Reconciler) upgradeSchema(ctx context.Context, sys *replica.Replica) error {
-	if sys.State.Compiled() != nil {
-		rc.Catalog.Refresh()
-		if rc.Catalog.Current().Version >= rc.Self.Config.Overrides.CatalogVersion {
-			return nil
+	own, isNew := rc.Self.Config.Overrides, sys.State.Compiled() == nil
+	if isNew {
+		if err := sys.RaiseFormat(ctx, own.NewestFormat); err != nil {
+			return err // a new cluster must start with the newest format
 		}
-	} else if err := sys.RaiseFormat(ctx, rc.Self.Config.Overrides.NewestFormat); err != nil {
-		return err // a new cluster must start with the newest format
 	}
-	v, err := sys.PutSchema(ctx, api.SchemaPut{Document: rc.Self.Config.Overrides.CatalogSchema})
+	rc.Catalog.Refresh()
+	schema, version := catalog.SchemaForFormat(own.CatalogSchema, own.CatalogVersion, sys.State.Position().Format)
+	if !isNew && rc.Catalog.Current().Version >= version {
+		return nil
+	}
+	v, err := sys.PutSchema(ctx, api.SchemaPut{Document: schema})
 	if err != nil {
 		return fmt.Errorf("apply the catalog's schema: %w", err)
 	}
 	doc, err := json.Marshal(map[string]any{
 		"steps":  []any{map[string]any{"upsert": map[string]any{"table": "counters", "row": map[string]any{"name": "params.name", "next": "params.version"}}}},
-		"params": map[string]any{"name": catalog.VersionCounter, "version": rc.Self.Config.Overrides.CatalogVersion},
+		"params": map[string]any{"name": catalog.VersionCounter, "version": version},
 	})
 	if err != nil {
 		return err
@@ -78,6 +81,6 @@ func (rc *Reconciler) upgradeSchema(ctx context.Context, sys *replica.Replica) e
 	if _, err := sys.Execute(ctx, doc); err != nil {
 		return fmt.Errorf("record the version of the catalog's schema: %w", err)
 	}
-	rc.Self.Log.Info("updated the catalog's schema", "version", rc.Self.Config.Overrides.CatalogVersion, "revision", v.Version)
+	rc.Self.Log.Info("updated the catalog's schema", "version", version, "revision", v.Version)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
+	"lockstep/txlog"
 	"lockstep/txlog/loglimit"
 )
 
@@ -128,18 +129,34 @@ func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byt
 		param := fmt.Sprintf("at%d", i)
 		params[param] = row.Node.String()
 		key := []string{"params.group", "params." + param}
+		replaces := "''"
+		if old, ok := cat.Replica(g.Name, row.Replaces); ok && !old.Leaving {
+			replaces = "row.replaces" // the move goes on, or the group would keep both copies
+		}
+		if hasReplacedSource(cat, row, p.At) {
+			replaces = "params.node"
+		}
 		switch {
 		case row.Node == p.At: // the source stays, even if it was leaving
 			// A successor since the plan may have taken over its data.
 			steps = append(steps, step{"require": step{"expr": fmt.Sprintf("copies.exists(c, c.node == params.node && c.replica == %d)", row.ID), "code": catalog.CodeStale}})
-			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "kind": "'data'", "state": "''", "replaces": "''"}}})
+			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "kind": "'data'", "state": "''", "replaces": replaces}}})
 		case row.Kind == catalog.KindWitness || row.Leaving:
 			steps = append(steps, step{"delete": step{"table": "partitions", "key": key}})
 		default:
-			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": fmt.Sprint(next), "first": "0", "state": "''", "replaces": "''"}}})
+			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": fmt.Sprint(next), "first": "0", "state": "''", "replaces": replaces}}})
 			next++
 		}
 	}
 	steps = append(steps, step{"upsert": step{"table": "counters", "row": step{"name": "'replica/' + params.group", "next": fmt.Sprint(next)}}})
 	return json.Marshal(map[string]any{"steps": steps, "params": params})
+}
+
+// hasReplacedSource reports whether an automatic move has just put a replica in the place of the recovery's source.
+// The source stays for now, so it must leave again later.
+func hasReplacedSource(cat *catalog.Catalog, row catalog.Replica, source txlog.NodeID) bool {
+	old, _ := cat.Replica(row.Group, source)
+	return old.Leaving && slices.ContainsFunc(cat.Moves.ByGroup[row.Group], func(m catalog.Move) bool {
+		return m.Status == api.MoveRunning && m.From == source && m.To == row.Node
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/router/api"
 )
 
@@ -31,7 +32,7 @@ func (c *Replica) schemaHeld(view *partition.View, put api.SchemaPut, changed bo
 	}
 	first := status.Sentence()
 	if c.join(new(rehearsal), put, status, coming) == nil {
-		first = "this change is under way already"
+		first = prose.ChangeUnderWay
 	}
 	return strings.TrimSuffix(first+"; "+held, "; "), nil
 }

@@ -93,6 +93,9 @@ func (c *Replica) WaitRevision(ctx context.Context, revision uint64) error {
 	return c.State.WaitRevision(ctx, revision)
 }
 
+// Closed is closed when the replica is. The router then lets go of it.
+func (c *Replica) Closed() <-chan struct{} { return c.State.Closed() }
+
 // hurry tells the log that a reader waits for this replica.
 func (c *Replica) hurry() {
 	if process.Closed(c.Started) && c.Log != nil {

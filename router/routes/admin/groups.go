@@ -156,8 +156,16 @@ func (h groupHandlers) delete(ctx context.Context, rq *router.Request) *api.Prob
 }
 
 func (h groupHandlers) getSettings(ctx context.Context, rq *router.Request) *api.Problem {
-	return rq.Reply(h.settings.GroupSettings(ctx, rq.Group))
+	all, err := h.settings.GroupSettings(ctx, rq.Group)
+	if string(rq.HTTP.UserAgent()) == unversionedCommandLine {
+		all = all.WithoutMoves()
+	}
+	return rq.Reply(all, err)
 }
+
+// unversionedCommandLine is the User-Agent of the command lines up to format 8. Their apply would reset every
+// setting that they don't know, and their export would write files that they can't read.
+const unversionedCommandLine = "lockstep"
 
 func (h groupHandlers) putSettings(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(h.settings.PutGroupSettings(ctx, rq.Group, rq.Body()))

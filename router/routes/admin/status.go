@@ -22,6 +22,8 @@ func statusRoutes(groups Groups) []router.Route {
 
 // visibleStatus returns what the caller may see of the cluster's status.
 func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStatus {
+	status.Troubles = namesFor(rq, &status).hideIn(status.Troubles)
+	status.Format.OldLanguages = slices.DeleteFunc(slices.Clone(status.Format.OldLanguages), func(g api.GroupLanguage) bool { return hidden(rq, g.Group) })
 	status.Groups = visibleGroups(rq, status.Groups)
 	status.InDoubt = listInDoubt(rq, status.Groups)
 	for i := range status.Nodes {
@@ -36,6 +38,7 @@ func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStat
 			status.Mirrors[i].Row, status.Mirrors[i].Cause = "", ""
 		}
 	}
+	status.Moves = slices.DeleteFunc(status.Moves, func(m api.Move) bool { return hidden(rq, m.Group) })
 	status.Troubles = slices.DeleteFunc(status.Troubles, func(t api.Trouble) bool { return hidden(rq, t.Group) })
 	hideOutput(rq, status.Troubles)
 	if status.Backup != nil && rq.Require(callers.Operate, "") != nil { // these name places and hidden groups

@@ -11,6 +11,7 @@ import (
 	"lockstep/router/client"
 	"lockstep/router/node"
 	"lockstep/router/node/config"
+	"lockstep/router/settings"
 )
 
 const (
@@ -27,6 +28,8 @@ type layout struct {
 	NodesPerSite int
 	// SnapshotEntries is low in most lives, so that returning nodes are sent whole states. 0 is the default.
 	SnapshotEntries uint64
+	Moves           string  // the groups' setting, with a short heal_after; empty: the defaults
+	CPU             float64 // what all nodes report; busy ones heal one group at a time
 }
 
 func drawLayout(d dice) layout {
@@ -38,8 +41,18 @@ func drawLayout(d dice) layout {
 		{Sites: []string{"east", "west"}, NodesPerSite: 3},
 		{Sites: []string{"east", "west"}, NodesPerSite: 3},
 	}
+	for _, y := range slices.Clone(all) {
+		y.Moves = settings.MovesBalance
+		all = append(all, y)
+	}
+	all = append(all,
+		layout{Sites: []string{"east"}, NodesPerSite: 4, Moves: settings.MovesHeal},
+		layout{Sites: []string{"east"}, NodesPerSite: 5, Moves: settings.MovesHeal},
+		layout{Sites: []string{"east", "west"}, NodesPerSite: 4, Moves: settings.MovesHeal},
+	)
 	drawn := pick(d, filter(all, func(y layout) bool { return len(y.episodes()) > 0 }))
 	drawn.SnapshotEntries = pick(d, []uint64{0, 30, 200})
+	drawn.CPU = pick(d, []float64{0.2, 0.2, 0.95})
 	return drawn
 }
 
@@ -73,6 +86,7 @@ func (l *life) addMachine(site string) *machine {
 	m.cfg.MemTableBytes = 8 << 20 // clearing larger ones would be most of the work of a start
 	m.cfg.Overrides.SnapshotEntries = l.layout.SnapshotEntries
 	m.cfg.Overrides.Disk = func(context.Context, string) (free, total uint64, err error) { return 50 << 30, 100 << 30, nil }
+	m.cfg.Overrides.CPU = func() float64 { return l.layout.CPU }
 	for _, other := range l.machines {
 		if other.site != site {
 			l.network.SetDelay(m.address, other.address, siteDelay)
@@ -86,6 +100,9 @@ func (l *life) addMachine(site string) *machine {
 func (l *life) createGroups() {
 	for _, group := range groups {
 		l.operator.insist(fmt.Sprintf("group create %s --copies %d", group, copiesPerGroup))
+		if l.layout.Moves != "" {
+			l.operator.insist(fmt.Sprintf("group settings %s moves=%s heal_after=%s", group, l.layout.Moves, healAfter))
+		}
 		l.must(l.operator.request(func(ctx context.Context, c *client.Client) error {
 			if _, err := c.PutSchema(ctx, group, []byte(schema), client.SchemaOptions{}); err != nil {
 				return err

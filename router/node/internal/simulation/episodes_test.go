@@ -22,6 +22,9 @@ var episodes = []episode{
 	{"moves", anyLayout, (*life).moveCopies},
 	{"replacement", anyLayout, (*life).replaceRunningNode},
 	{"lost-node", anyLayout, (*life).loseNode},
+	{"healing", layout.heals, (*life).loseNodeUnattended},
+	{"healing", layout.heals, (*life).loseNodeUnattended},
+	{"growth", layout.balances, (*life).growUnattended},
 	{"old-folder", anyLayout, (*life).mountOldFolder},
 	{"recovery", anyLayout, (*life).loseMajority},
 	{"recovery", anyLayout, (*life).loseMajority},
@@ -37,7 +40,7 @@ var episodes = []episode{
 func anyLayout(layout) bool { return true }
 
 // onlyThreeNodes is for old folders that must not be noticed. A fourth node would be a witness.
-func onlyThreeNodes(y layout) bool { return !y.hasStandby() && y.NodesPerSite == 3 }
+func onlyThreeNodes(y layout) bool { return !y.hasStandby() && y.NodesPerSite == 3 && !y.balances() }
 
 func (y layout) episodes() []episode {
 	return filter(episodes, func(e episode) bool { return e.fits(y) && e.isWanted() })

@@ -17,7 +17,7 @@ func (o *operator) restoreService() {
 
 // heal follows the remedies until no node finds anything wrong, and the backup has a new point.
 func (o *operator) heal() {
-	o.until("the cluster is healthy", o.everyStatus(hasNoTroubles, o.hasAllNodes, o.isServing, o.hasAllCopies, isBackedUpTo(time.Now())))
+	o.until("the cluster is healthy", o.everyStatus(hasNoTroubles, o.hasAllNodes, o.isServing, o.hasAllCopies, hasNoMoves, isBackedUpTo(time.Now())))
 	for _, m := range o.machinesThatAre(inService) {
 		m.mayBeShutOut = false
 	}

@@ -1,0 +1,23 @@
+package moveroutes
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"lockstep/router"
+	"lockstep/router/api"
+	"lockstep/router/testkit/described"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestEveryMemberIsDescribed(t *testing.T) {
+	description, err := described.New(router.OpenAPI())
+	if err == nil {
+		err = description.CheckMembers(map[string]any{"Moves": api.Moves{}, "Move": api.Move{}, "MovesQuestion": api.MovesQuestion{}})
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}

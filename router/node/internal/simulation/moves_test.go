@@ -1,0 +1,113 @@
+package simulation
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/router/api"
+	"lockstep/router/client"
+	"lockstep/router/settings"
+)
+
+// healAfter is shorter than some passing outages, so that moves begin in every kind of episode.
+const healAfter = 8 * time.Second
+
+func (y layout) heals() bool    { return y.Moves != "" && y.NodesPerSite > copiesPerGroup }
+func (y layout) balances() bool { return y.Moves == settings.MovesBalance && y.NodesPerSite <= 4 }
+
+// loseNodeUnattended destroys a machine while the operator only watches. Afterwards the status has it replaced.
+func (l *life) loseNodeUnattended() {
+	lost := pick(l.dice, l.voters(l.operator.status(), pick(l.dice, groups)))
+	lost.destroy()
+	l.amidFewFaults(func() {})
+	l.operator.watch("the groups have healed", l.operator.everyStatus(l.hasAllCopies))
+}
+
+// growUnattended adds a machine to each site, and lets the copies spread.
+func (l *life) growUnattended() {
+	for _, site := range l.layout.Sites {
+		if len(l.machinesIn(site)) <= l.layout.NodesPerSite {
+			l.addMachine(site)
+		}
+	}
+	l.amidFewFaults(func() {})
+	l.operator.watch("the nodes are even", l.operator.everyStatus(l.hasAllNodes, l.hasAllCopies, l.isEven))
+}
+
+// watch waits without a command. It also ends if only a rule holds the move back, which lasts an hour.
+func (o *operator) watch(goal string, check func() error) {
+	for deadline := time.Now().Add(patience); ; o.pause(lookEvery) {
+		err := check()
+		if err == nil || o.isBlockedByRest() {
+			return
+		}
+		if time.Now().After(deadline) {
+			o.printStatuses()
+			o.fail(fmt.Errorf("waited %s until %s by themselves: %w", patience, goal, err))
+		}
+		o.tendEndedNodes()
+	}
+}
+
+// isBlockedByRest reports whether a group must avoid a node, because a move to it was cancelled or it has left it twice.
+// A lost copy's move is blocked then. A move that would only even out the nodes isn't listed.
+func (o *operator) isBlockedByRest() bool {
+	var all api.Moves
+	err := o.request(func(ctx context.Context, c *client.Client) error {
+		doc, err := c.Moves(ctx)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(doc, &all)
+	})
+	if err != nil || slices.ContainsFunc(all.Moves, func(m api.Move) bool { return m.Status != api.MoveBlocked }) {
+		return false
+	}
+	if len(all.Moves) > 0 {
+		return !slices.ContainsFunc(all.Moves, func(m api.Move) bool { return !strings.Contains(m.Detail, "was cancelled less than") })
+	}
+	if o.everyStatus(o.hasAllCopies)() != nil {
+		return false
+	}
+	left := map[[2]string]bool{}
+	for _, m := range all.Recent {
+		departure := [2]string{m.Group, m.From}
+		if m.Status == api.MoveCancelled || left[departure] {
+			return true
+		}
+		left[departure] = true
+	}
+	return false
+}
+
+func (l *life) isEven(s *api.ClusterStatus) error {
+	for _, site := range l.layout.Sites {
+		counts := map[string]int{}
+		for _, m := range l.machinesIn(site) {
+			counts[m.name] = 0
+			for _, group := range groups {
+				if !slices.Contains(l.freeMachines(s, group, site), m) {
+					counts[m.name]++
+				}
+			}
+		}
+		all := slices.Collect(maps.Values(counts))
+		if slices.Max(all)-slices.Min(all) > 1 {
+			return fmt.Errorf("the nodes have these numbers of copies: %v", counts)
+		}
+	}
+	return nil
+}
+
+// hasNoMoves also makes sure that moves end. Those that wait for an hour don't appear.
+func hasNoMoves(s *api.ClusterStatus) error {
+	if len(s.Moves) > 0 {
+		return fmt.Errorf("a copy still moves: %+v", s.Moves[0])
+	}
+	return nil
+}
