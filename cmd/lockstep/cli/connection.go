@@ -15,6 +15,7 @@ import (
 
 	"lockstep/router"
 	"lockstep/router/client"
+	"lockstep/router/version"
 	"lockstep/txlog/cert"
 )
 
@@ -94,7 +95,7 @@ func (c *Connection) Client() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg := client.Config{Nearby: SplitList(c.nearby), Timeout: c.Timeout, UserAgent: "lockstep", QuorumPatience: c.quorumPatience}
+	cfg := client.Config{Nearby: SplitList(c.nearby), Timeout: c.Timeout, UserAgent: "lockstep/" + version.String(), QuorumPatience: c.quorumPatience}
 	source, servers := c.givenServers()
 	switch {
 	case c.servers != "" || os.Getenv("LOCKSTEP_SERVER") != "":

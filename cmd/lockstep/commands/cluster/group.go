@@ -19,7 +19,7 @@ import (
 )
 
 func groupCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups", groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a), salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a))
+	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups", groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a), salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a), groupFor(a))
 }
 
 func groupCreate(a *cli.App) *cobra.Command {
@@ -49,7 +49,7 @@ func groupCreate(a *cli.App) *cobra.Command {
 		},
 	}
 	c.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "the `NODES` that hold its copies")
-	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses")
+	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; it also replaces lost ones")
 	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
 	return a.RequestCommand(c, cli.Request{
 		What: func(args []string) string { return "creating the group " + args[0] },
@@ -199,12 +199,15 @@ list) is taken as it is, anything else as text.
   heartbeat, heartbeat_timeout   a node is suspect after one timeout of silence,
   heartbeat_retries              and unavailable after this many timeouts
   last_copy, replace_after       serve: witnesses replace copies that stay down
+  moves, heal_after              heal: copies on silent nodes are replaced;
+                                 balance: healthy ones move too; manual: none
   key_retention                  how long clients' keys are kept
   timers_per_second              the most delayed calls and runs of schedules
   file_quota, file_folders       the space for files; quota and retention by folder
   update_windows                 when updates or heavy queries are refused`,
 		Example: `  lockstep group settings bank
   lockstep group settings bank heartbeat=50ms heartbeat_retries=5 key_retention=7d
+  lockstep group settings bank moves=heal heal_after=10m
   lockstep group settings bank file_quota=10GiB 'file_folders={"logs": {"quota": "1GiB", "retain": "30d"}}'
   lockstep group settings bank 'update_windows=[{"deny": "updates", "days": "sun", "from": "02:00", "to": "04:00"}]'`,
 		Args: cobra.MinimumNArgs(1),

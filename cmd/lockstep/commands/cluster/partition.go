@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +16,7 @@ import (
 )
 
 func partitionCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("partition", "List, add, move and remove the copies of groups", partitionList(a), partitionAdd(a), partitionPromote(a), partitionDemote(a), partitionRemove(a), partitionMove(a))
+	return a.ParentCommand("partition", "List, add, move and remove the copies of groups", partitionList(a), partitionAdd(a), partitionPromote(a), partitionDemote(a), partitionRemove(a), partitionMove(a), partitionMoves(a))
 }
 
 func partitionList(a *cli.App) *cobra.Command {
@@ -171,6 +172,7 @@ would lose its reachable majority or its last copy.`,
 
 func partitionMove(a *cli.App) *cobra.Command {
 	var node, from, to string
+	var warned sync.Once // the request is repeated while the move lasts
 	c := a.OperationCommand(&cobra.Command{
 		Use:   "move GROUP (--from NODE --to NODE | TO_GROUP --node NODE)",
 		Short: "Move a copy to another node, or a node from one group to another",
@@ -193,6 +195,7 @@ wiped.`,
 			case len(args) == 2:
 				return cl.AddPartition(ctx, args[1], client.Partition{Node: node, From: args[0]}, wait)
 			}
+			warned.Do(func() { warnIfBalanced(ctx, a, cl, args[0]) })
 			return cl.AddPartition(ctx, args[0], client.Partition{Node: to, Replaces: from}, wait)
 		},
 		Progress: func(ctx context.Context, cl *client.Client, args []string) string {

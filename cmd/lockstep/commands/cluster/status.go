@@ -14,6 +14,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/movetext"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -115,7 +116,23 @@ func statusTable(w io.Writer, s *client.Status, hidden bool) error {
 			}
 		}
 	}
-	return errors.Join(writeInDoubt(w, s), writeDivergences(w, s), cli.WriteTroubles(w, s.Troubles))
+	return errors.Join(writeMoves(w, s), writeInDoubt(w, s), writeDivergences(w, s), cli.WriteTroubles(w, s.Troubles))
+}
+
+func writeMoves(w io.Writer, s *client.Status) error {
+	if len(s.Moves) == 0 {
+		return nil
+	}
+	var whole struct{ Moves []api.Move } // with their progress
+	if err := client.Unmarshal(s.Raw, &whole); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	err := movetext.Table(w, whole.Moves)
+	if len(s.Moves) >= api.MaxMovesInStatus {
+		fmt.Fprintln(w, "There may be more: lockstep partition moves lists all.")
+	}
+	return err
 }
 
 // tolerates formats how many members may fail. Older versions don't report it.

@@ -27,7 +27,9 @@ import (
 type sqlRunner struct {
 	*cli.App
 	client  *client.Client
-	group   string
+	group   string   // with a pattern, the first; it has the tables that the shell lists
+	pattern string   // empty for a single group
+	matched []string // the groups of a pattern
 	form    string
 	raw     bool
 	params  client.Statement // without SQL
@@ -74,11 +76,15 @@ pipes, JSON and CSV those are sorted by name.
 If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 --consistency works as for lockstep query.
 
+A GROUP with * is a pattern. Each of its groups runs the SELECT alone, at its own revision,
+and the column _group says which one returned a row.
+
 ` + watchHelp,
 		Example: `  lockstep sql bank "select owner, sum(balance) from accounts group by owner"
   lockstep sql bank "select * from accounts where balance > :least" least:=100
   lockstep sql bank "select * from accounts" -o csv > accounts.csv
   lockstep sql bank "select sum(balance) from accounts" --watch
+  lockstep sql 'shop-*' "select count(*) from orders"
   lockstep sql bank --write "update accounts set owner = :to where id = 'a1'" to=Ann
   lockstep sql bank --write --file correction.sql --dry-run
   lockstep sql bank --write --batches "delete from accounts where balance = 0"
@@ -98,7 +104,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 				return cli.Usagef("--max-lag: must be whole milliseconds, for example 500ms")
 			}
 			interactive := len(args) == 1 && file == "" && !large.wanted && cli.IsInteractive(a.In)
-			if err := cmp.Or(cli.CheckText(args), s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
+			if err := cmp.Or(cli.CheckText(args), checkPatternFlags(cmd, args[0]), s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("timeout") {
@@ -112,6 +118,9 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 				return err
 			}
 			defer s.client.Close()
+			if err := s.resolvePattern(cmd, &conn); err != nil {
+				return err
+			}
 			switch {
 			case large.next.Abandon != "":
 				return large.abandon(cmd.Context())
@@ -196,6 +205,9 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 	}
 	statement := s.params
 	statement.SQL = text
+	if s.matched != nil {
+		return s.runInEach(ctx, statement)
+	}
 	stop := s.Waiting("waiting for the answer")
 	if s.form == "csv" {
 		rows, err := s.client.StreamSQL(ctx, s.group, statement, s.options)
@@ -260,9 +272,14 @@ func sqlCSV(to io.Writer, rows *client.SQLRows, escape bool) error {
 	if rows.Err() == nil {
 		return w.Flush() // it repeats the error of a failed write
 	}
+	return breakOffCSV(w, rows.Err())
+}
+
+// breakOffCSV ends a result that is incomplete.
+func breakOffCSV(w *bufio.Writer, cause error) error {
 	// The unclosed quote stops a reader in a pipeline, which doesn't see the exit code.
 	_ = writeWhole(w, "\"error: the result is incomplete\r\n")
-	err = errors.Join(rows.Err(), w.Flush())
+	err := errors.Join(cause, w.Flush())
 	if _, reported := errors.AsType[*client.Problem](err); !reported {
 		return cli.Exit(cli.ExitUnavailable, err)
 	}

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,7 +113,7 @@ func (sh *sqlShell) readLine() (string, error) {
 	if width, height, err := term.GetSize(fd); err == nil && width > 0 {
 		_ = sh.editor.SetSize(width, height) // there is no line to repaint yet
 	}
-	prompt := cli.Plain(sh.group)
+	prompt := cli.Plain(cmp.Or(sh.pattern, sh.group))
 	if sh.writes.open != nil {
 		prompt += "*"
 	}

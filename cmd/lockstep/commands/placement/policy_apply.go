@@ -6,11 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/movetext"
 	"lockstep/policy"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -18,7 +22,7 @@ const policyApplyHelp = `Store policies from YAML or JSON files (- is standard i
 with the same name; the others stay.
 
 --dry-run stores nothing. It checks the documents and shows for each affected task
-whether it would move, and why.
+whether it would move, and why. It also shows the first moves of copies.
 
 A policy that no node could ever satisfy is refused with the reason.`
 
@@ -96,12 +100,16 @@ func applyPolicy(ctx context.Context, a *cli.App, cl *client.Client, form cli.Fo
 		return err
 	}
 	var effects []policyEffect
+	var moves []api.Move
 	raw := done.Raw
 	if o.DryRun {
 		if effects, err = effectsOf(ctx, a, cl, f.name, done.Document); err != nil {
 			return err
 		}
-		if raw, err = withEffects(done.Raw, effects); err != nil {
+		if moves, err = movesUnder(ctx, cl, done.Document); err != nil {
+			return err
+		}
+		if raw, err = withEffects(done.Raw, effects, moves); err != nil {
 			return err
 		}
 	}
@@ -113,17 +121,51 @@ func applyPolicy(ctx context.Context, a *cli.App, cl *client.Client, form cli.Fo
 		if !o.DryRun {
 			return nil
 		}
-		return effectTable(w, effects)
+		var about struct{ Task string }
+		_ = json.Unmarshal(done.Document, &about) // the node has accepted it
+		if len(moves) == 0 && about.Task == policy.TaskCopy {
+			_, err := fmt.Fprintln(w, "\nit would move no copy now")
+			return err
+		}
+		if len(moves) == 0 {
+			return effectTable(w, effects)
+		}
+		if len(effects) > 0 {
+			if err := effectTable(w, effects); err != nil {
+				return err
+			}
+		}
+		fmt.Fprint(w, "\nthese would be the groups' first moves:\n\n")
+		return movetext.Table(w, moves)
 	})
 }
 
-// withEffects adds the effects on tasks to a dry run's response.
-func withEffects(raw json.RawMessage, effects []policyEffect) (json.RawMessage, error) {
+// movesUnder returns the moves that a policy would cause or change. Earlier versions move nothing by themselves.
+func movesUnder(ctx context.Context, cl *client.Client, doc json.RawMessage) ([]api.Move, error) {
+	all, err := command.Decode[api.Moves](cl.ExplainMoves(ctx, client.MovesQuestion{Policy: doc}))
+	if client.HasCode(err, "not_found") {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	present, err := command.Decode[api.Moves](cl.Moves(ctx))
+	happensAnyway := func(m api.Move) bool {
+		return slices.ContainsFunc(present.Moves, func(o api.Move) bool { return o.Group == m.Group && o.From == m.From && o.To == m.To })
+	}
+	return slices.DeleteFunc(all.Moves, happensAnyway), err
+}
+
+// withEffects adds the effects on tasks and copies to a dry run's response.
+func withEffects(raw json.RawMessage, effects []policyEffect, moves []api.Move) (json.RawMessage, error) {
 	var doc map[string]any
 	if err := json.Unmarshal(raw, &doc); err != nil {
 		return nil, err
 	}
 	doc["tasks"] = effects
+	if len(moves) > 0 {
+		doc["moves"] = moves
+	}
 	return json.Marshal(doc)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +20,7 @@ func policyCheck(a *cli.App) *cobra.Command {
 		Use:   "check FILE...",
 		Short: "Check policies, without a cluster",
 		Long: `Parse and type-check policy documents. Whether the cluster's nodes can satisfy a policy
-is checked only when you apply it.
+is checked only when you apply it. Give several files to check how they combine.
 
 Exit codes: 0 all are valid, 1 at least one is not.`,
 		Example: `  lockstep policy check near-users.yaml`,
@@ -30,6 +31,10 @@ Exit codes: 0 all are valid, 1 at least one is not.`,
 				return err
 			}
 			var wrong []error
+			together, err := compiler.NewSet()
+			if err != nil {
+				return err
+			}
 			for _, file := range args {
 				src, err := a.Document("", file)
 				if err != nil {
@@ -44,7 +49,8 @@ Exit codes: 0 all are valid, 1 at least one is not.`,
 					continue
 				}
 				fmt.Fprintf(a.Out, "%s: correct\n", file)
-				for _, w := range p.Warnings {
+				together = together.With(p)
+				for _, w := range slices.Concat(p.Warnings, together.Displacements(p.Name, nil)) {
 					fmt.Fprintf(a.Out, "  warning: %s\n", w)
 				}
 			}

@@ -21,8 +21,8 @@ import (
 const policyExplainHelp = `Show which node the policies choose for a task, and why: each candidate, the value of
 each expression, the scores, and the unused policies.
 
-The group's primary answers, because it makes the decision. To see what would happen,
-override a node's status with --node, or try a policy with --policy.
+The node that decides answers: the group's primary, or the catalog's leader for a copy.
+To see what would happen, override a node's status with --node, or try a policy with --policy.
 
 With --status no cluster is needed. The policies and the status come from files. The
 status has the same format as in policy tests (lockstep policy test --help).`
@@ -53,7 +53,7 @@ func policyExplain(a *cli.App) *cobra.Command {
 		case group == "" && tasks.ValidName(args[0]) != nil:
 			return cli.Usagef("--group is missing: only an application's task is found by its name alone")
 		}
-		return a.WithClient(&conn, "asking the group's primary", func(ctx context.Context, cl *client.Client, _ []string) error {
+		return a.WithClient(&conn, "asking the node that decides", func(ctx context.Context, cl *client.Client, _ []string) error {
 			return explainInCluster(ctx, a, cl, form, group, args[0], file, nodes)
 		})(cmd, args)
 	}

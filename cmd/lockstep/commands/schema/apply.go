@@ -11,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/schemaplan"
+	"lockstep/cmd/lockstep/internal/series"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/schema"
@@ -38,9 +39,13 @@ group's name. In a script it lists that on standard error and continues, unless
 --drops=refuse or --breaks=refuse is given.
 
 New indexes and checks scan their table in batches, while the group keeps working with
-the old schema. The change continues after --timeout; repeat the command to wait for it.`,
-		Example: "  lockstep schema apply bank schema.yaml",
-		Args:    cobra.ExactArgs(2),
+the old schema. The change continues after --timeout; repeat the command to wait for it.
+
+A GROUP with * is a pattern. The command checks all its groups, and then changes one after
+the other. If it stops, repeat it. "schema check" names the groups that lag.`,
+		Example: `  lockstep schema apply bank schema.yaml
+  lockstep schema apply 'shop-*' schema.yaml`,
+		Args: cobra.ExactArgs(2),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
 			return putSchema(a, cmd, &conn, report, args[0], args[1], option, yes)
 		}),
@@ -71,7 +76,7 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report repo
 		return err
 	}
 	defer cl.Close()
-	put := func(o client.SchemaOptions) (json.RawMessage, error) {
+	putIn := func(group string, o client.SchemaOptions) (json.RawMessage, error) {
 		ctx, cancel := conn.Context(cmd)
 		defer cancel()
 		defer schemachange.ShowProgress(ctx, a, cl, group, o.DryRun)()
@@ -85,6 +90,11 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report repo
 		}
 		return cl.PutSchema(ctx, group, merged.AsWritten(), o)
 	}
+	if series.IsPattern(group) {
+		all := patternChange{App: a, cmd: cmd, conn: conn, cl: cl, put: putIn, pattern: group, options: o, form: report.form}
+		return all.run(yes)
+	}
+	put := func(o client.SchemaOptions) (json.RawMessage, error) { return putIn(group, o) }
 	answer, refusal := putConfirmed(cmd.Context(), a, cl, group, o, yes, put)
 	if p, ok := errors.AsType[*client.Problem](refusal); ok && o.DryRun && (p.Code == codeDrops || p.Code == codeBreaks) {
 		answer = p.Raw // a check must show the plan

@@ -29,6 +29,7 @@ Warnings name what will probably fail later; --strict makes them errors.
 With a group, also compare the document with the current schema and test new indexes and
 checks on the rows. The command lists additions, changes, drops and offending rows. It
 warns of the callers, roles, delayed calls, consumers and feeds that the change breaks.
+A GROUP with * is a pattern, and the command also names the groups that lack the schema.
 
 With --against, compare it with another file instead, without a cluster. The exit code is
 1 if the change is invalid, drops data or breaks callers; --allow accepts the last two.`,

@@ -17,6 +17,7 @@ import (
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/cmd/lockstep/schematest"
+	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/program"
 	"lockstep/engine/prose"
@@ -40,20 +41,38 @@ func (c *Change) condition() (ifMatch string, ifAbsent bool) {
 func (p *Plan) planned(r Ref) *object { return cmp.Or(p.folder[r], p.cluster.objects[r]) }
 
 func (p *Plan) needGroup(o *object, pointer, group string) error {
-	if p.planned(Ref{kindGroup, group}) == nil {
-		return o.wrong(pointer, "there is no group %s: add groups/%[1]s/group.yaml", group)
+	if p.planned(Ref{kindGroup, group}) != nil {
+		return nil
 	}
-	return nil
+	for _, file := range p.series {
+		if file.Name == group {
+			return o.wrong(pointer, "%s is a series: name one of its groups, %s", group, file.asSeries())
+		}
+	}
+	return o.wrong(pointer, "there is no group %s: add groups/%[1]s/group.yaml", group)
 }
 
 // placed returns a group with the copies that it will have. Those of an existing group stay.
 func (p *Plan) placed(file, was *object) *object {
+	if was != nil {
+		file = file.appliedTo(was)
+	} else if p.cluster.format.Version < engine.FormatTenants {
+		file = file.withSpec(func(g *groupSpec) { g.keepMoves("") })
+	}
 	is, g := *file, decoded[groupSpec](file.doc)
 	if p.o.Nodes != nil || p.o.Copies > 0 {
 		is.nodes, g.Copies = p.o.Nodes, p.o.Copies+len(p.o.Nodes)
 	}
+	if p.o.Lenient && was != nil && is.movesByItself() { // dev names its nodes only for a start
+		is.nodes = nil
+	}
+	if is.nodes != nil && is.movesByItself() && !p.o.Lenient {
+		const leaves = "%s: the group %s has moves=%s, so its copies may leave the named nodes: to keep them there, add the setting moves: manual"
+		p.Warnings = append(p.Warnings, fmt.Sprintf(leaves, is.file, is.Name, is.moves()))
+	}
 	if was != nil {
-		if g.Copies != len(was.nodes) || is.nodes != nil && !sameNodes(is.nodes, was.nodes) {
+		isElsewhere := is.nodes != nil && !sameNodes(is.nodes, was.nodes)
+		if g.Copies != len(was.nodes) || isElsewhere {
 			p.misplaced = append(p.misplaced, is.Name)
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the group %s keeps its copies on %s, although it should have %s: lockstep partition add and lockstep partition remove change them",
 				is.Name, strings.Join(was.nodes, ","), cmp.Or(strings.Join(is.nodes, ","), fmt.Sprint(g.Copies))))
@@ -66,6 +85,9 @@ func (p *Plan) placed(file, was *object) *object {
 
 func (p *Plan) group(_ context.Context, c *Change) error {
 	g, nodes := decoded[groupSpec](c.is.doc), p.cluster.nodes
+	if err := p.checkMoves(c.is); err != nil {
+		return err
+	}
 	if c.was != nil {
 		return p.settings(c, g)
 	}
@@ -119,17 +141,6 @@ func (p *Plan) settings(c *Change, is groupSpec) error {
 // errChanged is what a route with preconditions would answer.
 var errChanged = &client.Problem{Code: "changed"}
 
-// losses describes the data that a plan loses. The plan may be nil.
-func losses(plan *api.SchemaPlan) (lines []string) {
-	if plan == nil {
-		return nil
-	}
-	for _, l := range plan.Lost {
-		lines = append(lines, l.Place+", "+schemaplan.Extent(l))
-	}
-	return append(lines, schemaplan.OtherLosses(plan)...)
-}
-
 func (p *Plan) schema(ctx context.Context, c *Change) error {
 	p.changed[c.Name] = true
 	if err := p.needGroup(c.is, "", c.Name); err != nil {
@@ -159,7 +170,7 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 		}
 	}
 	p.warnOfRoles(c)
-	o.RefuseDrops, o.RefuseBreaks = len(losses(c.Plan)) == 0, p.o.RefuseBreaks
+	o.RefuseDrops, o.RefuseBreaks = len(schemaplan.Losses(c.Plan)) == 0, p.o.RefuseBreaks
 	c.send = func(ctx context.Context) ([]string, error) {
 		_, err := p.cluster.cl.PutSchema(ctx, c.Name, c.is.source, o)
 		return nil, err
@@ -178,7 +189,7 @@ func (p *Plan) rehearse(ctx context.Context, c *Change, o client.SchemaOptions) 
 		c.Warnings = append(c.Warnings, answer.Held)
 	}
 	c.Plan.Dependants = slices.DeleteFunc(c.Plan.Dependants, func(d api.SchemaDependant) bool { return p.corrects(c.Name, d) })
-	switch lost, broken := losses(c.Plan), schemaplan.Breakages(c.Plan); {
+	switch lost, broken := schemaplan.Losses(c.Plan), schemaplan.Breakages(c.Plan); {
 	case !answer.Changed && !answer.Moved: // the group doesn't store the order
 		return errNoChange
 	case lost != nil && !p.o.AllowDrops:

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/schema"
 	"lockstep/router/api"
@@ -175,7 +176,7 @@ func TestLossesAreFoundInEveryPlan(t *testing.T) {
 		{api.SchemaPlan{Drops: []string{column}, Lost: []api.SchemaLoss{{Place: column}}, Dependants: feed}, 1},
 		{api.SchemaPlan{Drops: []string{"procedures.p", "tables.t.indexes.i"}, Changes: []string{"topics.jobs", "tables.t.checks[0] (a.b)"}}, 0},
 	} {
-		if got := losses(&c.plan); len(got) != c.want {
+		if got := schemaplan.Losses(&c.plan); len(got) != c.want {
 			t.Errorf("%+v loses %q", c.plan, got)
 		}
 	}

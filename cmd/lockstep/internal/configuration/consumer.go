@@ -206,7 +206,7 @@ func (p *Plan) checkConsumer(o *object) (warnings []string, err error) {
 	s, cfg := p.compiled(group), o.consumerConfig()
 	switch {
 	case p.planned(Ref{kindSchema, group}) == nil:
-		return nil, o.wrong("", "the group %s has no schema: add groups/%[1]s/schema.yaml", group)
+		return nil, o.wrong("", "the group %s has no schema: add groups/%[1]s/schema.yaml", cmp.Or(o.series, group))
 	case s == nil:
 	case s.Schema.Topic(topic) == nil:
 		return nil, o.wrong("", "the schema of %s has no topic %s: declare it under topics, or remove this file", group, topic)

@@ -7,6 +7,8 @@
 //	folder --Read--> objects --+--NewPlan--> Plan --Apply--> the routes, in the order of kinds
 //	cluster ------> objects ---+--Export---> files
 //
+// The files of a series stand for an object in each of its groups (series.go).
+//
 // A plan uses the routes' dry runs where they can know the answer. What depends on a group or schema
 // that doesn't exist yet is checked here, with the nodes' own parsers and compilers.
 //

@@ -1,6 +1,7 @@
 package configuration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,9 @@ type Exported struct {
 	Warnings  []string `json:"warnings"`
 
 	lostFiles, lostComments []string // each with its reason
+
+	replaced   map[Ref]string // why an object of a series, or of one of its groups, needs no file
+	otherMoves []string       // see noteMoves
 }
 
 // Export makes a folder describe the cluster. It changes no file before it has read everything.
@@ -44,7 +48,7 @@ func Export(ctx context.Context, cl *client.Client, dir string, confirm func(*cl
 	if err != nil {
 		return nil, err
 	}
-	e := &Exported{Written: []string{}, Removed: []string{}, Warnings: []string{}}
+	e := &Exported{Written: []string{}, Removed: []string{}, Warnings: []string{}, replaced: map[Ref]string{}}
 	if err := e.warnOfPauses(ctx, c); err != nil {
 		return nil, err
 	}
@@ -127,7 +131,6 @@ func removeEmpty(dir, root string) {
 
 // compare decides about each file, and returns the texts of those to write.
 func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err error) {
-	cluster := c.objects
 	for _, file := range s.strays {
 		e.warnf("%s: no object has this path, so lockstep apply will refuse the folder", file)
 	}
@@ -137,6 +140,12 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 			o.doc = nil
 			mistakes[o.file] = err
 		}
+	}
+	cluster, err := e.foldSeries(c.objects, s.found)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range s.found {
 		switch is := cluster[o.key()]; {
 		case is != nil && is.Kind == o.Kind && files[o.Ref] != nil:
 			return nil, fmt.Errorf("%s and %s both describe the %s: remove one of them", files[o.Ref].file, o.file, o)
@@ -146,7 +155,7 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 			e.warnf("%s: the cluster has no %s, but this is not a file of an export, so it stays", o.file, o)
 		default:
 			e.Removed = append(e.Removed, o.file)
-			e.lostFiles = append(e.lostFiles, fmt.Sprintf("%s (the cluster has no %s)", o.file, o))
+			e.lostFiles = append(e.lostFiles, fmt.Sprintf("%s (%s)", o.file, cmp.Or(e.replaced[o.Ref], "the cluster has no "+o.String())))
 			continue
 		}
 		name, _ := filepath.Rel(s.root, o.file) // it was joined from that root
@@ -156,13 +165,16 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 	for _, is := range cluster.sorted() {
 		was := files[is.Ref]
 		if was != nil && is.from == "" && !c.isUpgraded() {
-			is.from = was.from
+			is.setFrom(was.from)
 		}
-		e.warnOfState(c, is)
+		for _, member := range is.members() {
+			e.warnOfState(c, member)
+		}
 		if was == nil {
 			was = &object{file: filepath.Join(s.root, taken.choose(is.Ref))}
 		} else if was.describes(is) {
 			e.Unchanged++
+			e.noteMoves(was, is)
 			continue
 		} else if isFolder(was.file) {
 			return nil, fmt.Errorf("%s differs from the schema of %s, and an export can't divide that among files: apply the folder first, or remove it to get one file", was.file, is.Name)
@@ -172,11 +184,14 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 		if _, secrets := is.masked(); len(secrets) > 0 {
 			e.warnf("%s: these may be credentials, and are %s: %s", was.file, hidden, strings.Join(slices.Sorted(maps.Keys(secrets)), ", "))
 		}
-		e.Written, texts[was.file] = append(e.Written, was.file), is.textFor(was.file)
+		written := is.forFile(was)
+		e.noteMoves(&object{doc: written.doc}, is)
+		e.Written, texts[was.file] = append(e.Written, was.file), written.textFor(was.file)
 		if was.doc != nil && losesComments(was.source, texts[was.file]) {
 			e.lostComments = append(e.lostComments, fmt.Sprintf("the comments of %s (it differs from the cluster's %s)", was.file, is))
 		}
 	}
+	e.warnOfMoves()
 	return texts, nil
 }
 
@@ -198,7 +213,7 @@ func (o *object) describes(is *object) bool {
 	if o.doc == nil {
 		return false
 	}
-	whole, _ := o.unmask(is)
+	whole, _ := o.appliedTo(is).unmask(is)
 	sameRevision := o.start() == is.start() && o.start() != client.FromStart
 	sameStart := sameRevision || o.start() == is.portableStart()
 	return whole.sameAs(is) && sameStart && (o.nodes == nil || sameNodes(o.nodes, is.nodes))

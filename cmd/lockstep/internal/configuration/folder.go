@@ -16,7 +16,7 @@ import (
 )
 
 // Layout describes a folder, for help texts.
-const Layout = `  groups/GROUP/group.yaml                    copies, labels and settings
+const Layout = `  groups/GROUP/group.yaml                    copies, labels and settings; count makes a series
   groups/GROUP/schema.yaml                   or a folder named schema
   groups/GROUP/consumers/TOPIC/NAME.yaml
   roles/NAME.yaml   policies/NAME.yaml   tasks/NAME.yaml   mirrors/NAME.yaml`
@@ -34,7 +34,8 @@ const maxEntries, maxDepth = 200_000, 32
 type Folder struct {
 	Path    string
 	objects objects
-	others  []string // files that are no YAML, JSON or documentation
+	series  []*object // the group files with a count; objects has their groups
+	others  []string  // files that are no YAML, JSON or documentation
 }
 
 // Read reads a folder, and reports the mistakes of all its files.
@@ -57,7 +58,10 @@ func Read(dir string) (*Folder, error) {
 	if len(all) == 0 {
 		return nil, cli.Usagef("%s has no configuration: lockstep cluster export writes one", dir)
 	}
-	return f, errors.Join(all...)
+	if err := errors.Join(all...); err != nil {
+		return f, err
+	}
+	return f, f.expandSeries()
 }
 
 // Schemas returns the groups that have a schema in the folder, by name.

@@ -29,6 +29,7 @@ import (
 // groupSpec is the body that creates a group.
 type groupSpec struct {
 	Name     string                    `json:"name"`
+	Count    *int                      `json:"count,omitzero"` // only in the file of a series
 	Nodes    []string                  `json:"nodes,omitempty"`
 	Copies   int                       `json:"copies"`
 	Labels   map[string]string         `json:"labels,omitempty"`
@@ -128,10 +129,10 @@ func decoded[T any](doc []byte) (v T) {
 	return v
 }
 
-// normalizeGroup keeps only the settings that differ from their defaults.
+// normalizeGroup keeps only the settings that differ from their defaults, and moves if it is given.
 func (o *object) normalizeGroup() error {
 	g := groupSpec{Name: o.Name}
-	if err := o.decode(&g, "name, copies (a number) or nodes (a list), labels (texts by name) and settings"); err != nil {
+	if err := o.decode(&g, "name, count (a number), copies (a number) or nodes (a list), labels (texts by name) and settings"); err != nil {
 		return err
 	}
 	if p := api.CheckGroupName(o.Name); p != nil {
@@ -139,6 +140,9 @@ func (o *object) normalizeGroup() error {
 	}
 	if g.Copies < 0 || (g.Copies == 0) == (len(g.Nodes) == 0) || len(slices.Compact(slices.Sorted(slices.Values(g.Nodes)))) < len(g.Nodes) {
 		return o.wrong("/copies", "give either the number of copies, or a list of different nodes")
+	}
+	if err := o.checkCount(g); err != nil {
+		return err
 	}
 	o.nodes, g.Nodes, g.Copies = g.Nodes, nil, g.Copies+len(g.Nodes)
 	given, _ := json.Marshal(g.Settings) // it was decoded from JSON
@@ -156,12 +160,16 @@ func (o *object) normalizeGroup() error {
 		return err
 	}
 	all := decoded[map[string]jsontext.Value](shown)
+	kept := settings.Differences(s, settings.Defaults())
+	if _, given := decoded[map[string]jsontext.Value](stored)[settings.KeyMoves]; given {
+		kept = append(kept, settings.KeyMoves)
+	}
 	g.Settings = map[string]jsontext.Value{}
-	for _, name := range settings.Differences(s, settings.Defaults()) {
+	for _, name := range kept {
 		g.Settings[name] = all[name]
 	}
 	o.doc, err = json.Marshal(g, json.Deterministic(true), jsontext.ReorderRawObjects(true))
-	return cmp.Or(err, o.checkName("/name", g.Name))
+	return cmp.Or(err, o.checkName("/name", g.Name), o.checkNamedNodes())
 }
 
 // normalizeConsumer fills in the defaults, as a group does.

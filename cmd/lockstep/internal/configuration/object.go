@@ -59,6 +59,9 @@ type object struct {
 	nodes []string        // of a group
 	from  client.Position // of a consumer
 
+	series string    // in a folder: the series whose file describes it
+	folded []*object // in an export: the equal objects of a series' groups that it stands for
+
 	doubts []string // about the YAML of a source that no node will see
 
 	paused bool            // a consumer or mirror of the cluster

@@ -96,6 +96,7 @@ type Plan struct {
 
 	cluster *cluster
 	folder  objects
+	series  []*object // the folder's group files with a count
 	o       Options
 	env     *lang.Env
 	schemas map[string]*program.Compiled // by group, as they will be; nil if unknown
@@ -112,7 +113,7 @@ type skip struct{ error }
 func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *Plan, err error) {
 	p := &Plan{
 		Changes: []*Change{}, OnlyInCluster: []Leftover{}, Warnings: []string{},
-		folder: f.objects, o: o, schemas: map[string]*program.Compiled{}, changed: map[string]bool{},
+		folder: f.objects, series: f.series, o: o, schemas: map[string]*program.Compiled{}, changed: map[string]bool{},
 	}
 	if p.env, err = lang.NewEnv(); err != nil {
 		return nil, err
@@ -126,17 +127,20 @@ func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *P
 	for _, file := range f.others {
 		p.Warnings = append(p.Warnings, file+" is left out, because its name doesn't end in .yaml, .yml or .json")
 	}
-	var refusals []error
+	if err := p.checkSeries(); err != nil {
+		return nil, err
+	}
+	var refused refusals
 	for _, is := range f.objects.sorted() {
 		if err := p.add(ctx, is); cli.ExitCode(err) == cli.ExitUnavailable {
 			return nil, err
 		} else if err != nil {
-			refusals = append(refusals, err)
+			refused.add(is, err)
 		}
 	}
-	if refusals == nil && !o.OnlyCompare {
+	if refused.errs == nil && !o.OnlyCompare {
 		if err := p.arrangeRoles(ctx); err != nil {
-			refusals = append(refusals, err)
+			refused.add(nil, err)
 		}
 	}
 	p.warnOfPauses()
@@ -145,8 +149,8 @@ func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *P
 			p.OnlyInCluster = append(p.OnlyInCluster, p.leftover(was))
 		}
 	}
-	if refusals != nil {
-		return p, fmt.Errorf("nothing was changed:\n%w", errors.Join(refusals...))
+	if err := refused.joined(); err != nil {
+		return p, fmt.Errorf("nothing was changed:\n%w", err)
 	}
 	return p, nil
 }
@@ -181,7 +185,7 @@ func (p *Plan) add(ctx context.Context, is *object) error {
 	}
 	is, missing := is.unmask(was)
 	if is.Kind == kindGroup {
-		is = p.placed(is, was)
+		is = p.placed(p.adopted(is, was), was)
 	}
 	if was != nil && p.matches(was, is) && !p.rebinds(is.Ref) {
 		if unchecked == nil {
@@ -315,7 +319,9 @@ func (p *Plan) apply(ctx context.Context, a *cli.App, c *Change) error {
 func (p *Plan) LeftOut() error {
 	var reasons []string
 	for _, c := range p.with(statusSkipped) {
-		reasons = append(reasons, c.Reason)
+		if !slices.Contains(reasons, c.Reason) { // the file of a series has it for each group
+			reasons = append(reasons, c.Reason)
+		}
 	}
 	if reasons != nil {
 		return fmt.Errorf("%s can't be applied:\n%s", cli.Counted(len(reasons), "file"), strings.Join(reasons, "\n"))
@@ -336,7 +342,7 @@ func (p *Plan) Remarks() []string {
 func (p *Plan) Question() *cli.Destruction {
 	d := &cli.Destruction{Does: "makes " + cli.Counted(p.Pending(), "change"), Name: "yes", NeedsYes: true, Passing: true}
 	for _, c := range p.Changes {
-		for _, loss := range losses(c.Plan) {
+		for _, loss := range schemaplan.Losses(c.Plan) {
 			d.Parts = append(d.Parts, c.Name+" loses "+loss)
 		}
 	}
@@ -345,25 +351,18 @@ func (p *Plan) Question() *cli.Destruction {
 
 // Write shows the plan to people.
 func (p *Plan) Write(w io.Writer) {
+	shown := shownDetails{}
 	for _, c := range p.Changes {
 		state := ""
 		if c.Status != statusPlanned {
 			state = ": " + c.Status
 		}
-		fmt.Fprintf(w, "%s %s (%s)%s\n", c.Action, c, c.File, state)
-		if c.Plan != nil {
-			writeEach(w, "", schemaplan.Lines(c.Plan, true))
+		details := p.details(c)
+		if first := shown.sameAs(c, details); first != "" {
+			state += ", like " + first
+			details = ""
 		}
-		if c.Status == statusSkipped && p.o.Lenient { // otherwise LeftOut tells it
-			fmt.Fprintln(w, "  because  "+c.Reason)
-		}
-		if c.guard != nil {
-			fmt.Fprintf(w, "  while    the %s changes, %s\n", c.guard.against[0], c.Meanwhile)
-		}
-		writeEach(w, "  warns    ", c.Warnings)
-		for line := range strings.Lines(c.Diff) {
-			fmt.Fprint(w, "    "+line)
-		}
+		fmt.Fprintf(w, "%s %s (%s)%s\n%s", c.Action, c, c.File, state, details)
 	}
 	for _, r := range p.OnlyInCluster {
 		fmt.Fprintln(w, r.line())
@@ -377,6 +376,25 @@ func (p *Plan) Write(w io.Writer) {
 		fmt.Fprintf(w, ", %d not fully compared", len(p.NotCompared))
 	}
 	fmt.Fprintln(w)
+}
+
+// details returns the lines below the title of a change.
+func (p *Plan) details(c *Change) string {
+	w := new(strings.Builder)
+	if c.Plan != nil {
+		writeEach(w, "", schemaplan.Lines(c.Plan, true))
+	}
+	if c.Status == statusSkipped && p.o.Lenient { // otherwise LeftOut tells it
+		fmt.Fprintln(w, "  because  "+c.Reason)
+	}
+	if c.guard != nil {
+		fmt.Fprintf(w, "  while    the %s changes, %s\n", c.guard.against[0], c.Meanwhile)
+	}
+	writeEach(w, "  warns    ", c.Warnings)
+	for line := range strings.Lines(c.Diff) {
+		fmt.Fprint(w, "    "+line)
+	}
+	return w.String()
 }
 
 // WriteResult shows how a change has ended.

@@ -120,6 +120,17 @@ func Breakages(p *api.SchemaPlan) (lines []string) {
 	return lines
 }
 
+// Losses describes all data that a plan loses. The plan may be nil.
+func Losses(plan *api.SchemaPlan) (lines []string) {
+	if plan == nil {
+		return nil
+	}
+	for _, l := range plan.Lost {
+		lines = append(lines, l.Place+", "+Extent(l))
+	}
+	return append(lines, OtherLosses(plan)...)
+}
+
 // OtherLosses describes the data that a plan loses beyond its list Lost, which older nodes don't send.
 func OtherLosses(p *api.SchemaPlan) (parts []string) {
 	for _, place := range p.Drops {

@@ -1,0 +1,102 @@
+package configuration
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/engine"
+	"lockstep/router/settings"
+)
+
+// The setting moves differs from the others. The cluster chooses it for a new group, so it has no default:
+// a normal form has it whenever its source has, and a file without it keeps the group's value.
+
+// textSetting returns a setting that is text, or "" if the spec lacks it.
+func (g groupSpec) textSetting(name string) string {
+	if g.Settings[name] == nil {
+		return ""
+	}
+	return decoded[string](g.Settings[name])
+}
+
+// moves returns a group's setting. It is empty if a file or an older cluster doesn't say.
+func (o *object) moves() string { return decoded[groupSpec](o.doc).textSetting(settings.KeyMoves) }
+
+func (o *object) movesByItself() bool { return o.moves() != "" && o.moves() != settings.MovesManual }
+
+// keepMoves fills in the setting of an existing group.
+func (g *groupSpec) keepMoves(present string) {
+	wanted := g.textSetting(settings.KeyMoves)
+	if wanted == "" && present == settings.MovesHeal && g.textSetting("last_copy") == settings.LastCopyServe {
+		present = settings.MovesManual // as the cluster does
+	}
+	switch {
+	case present == "" && wanted == settings.MovesManual: // an older cluster does nothing else
+		delete(g.Settings, settings.KeyMoves)
+	case present != "" && wanted == "":
+		g.Settings[settings.KeyMoves] = jsontext.Value(strconv.Quote(present))
+	}
+}
+
+// appliedTo returns a group's file as it applies to the existing group. Other objects stay as they are.
+func (o *object) appliedTo(existing *object) *object {
+	if o.Kind != kindGroup {
+		return o
+	}
+	return o.withSpec(func(g *groupSpec) { g.keepMoves(existing.moves()) })
+}
+
+// checkNamedNodes refuses a file that names the nodes of copies, and lets the copies leave them.
+func (o *object) checkNamedNodes() error {
+	if len(o.nodes) == 0 || !o.movesByItself() {
+		return nil
+	}
+	return o.wrong("/nodes", "with moves=%s, the group's copies don't stay on named nodes: give a number of copies, or the setting moves: manual", o.moves())
+}
+
+// checkMoves refuses in the plan what the cluster would refuse in the middle of the run.
+func (p *Plan) checkMoves(o *object) error {
+	if o.movesByItself() && decoded[groupSpec](o.doc).textSetting("last_copy") == settings.LastCopyServe {
+		return o.wrong("/settings/last_copy", "the group has moves=%s, which can't be combined with it: add the setting moves: manual", o.moves())
+	}
+	for _, key := range []string{settings.KeyMoves, settings.KeyHealAfter} {
+		if decoded[groupSpec](o.doc).Settings[key] != nil && p.cluster.format.Version < engine.FormatTenants {
+			return o.wrong("/settings/"+key, "it needs format %d: upgrade all nodes, then run lockstep cluster format %[1]d", engine.FormatTenants)
+		}
+	}
+	return nil
+}
+
+// forFile leaves out moves unless it is balance, or the former file has it. So the files of groups that nobody has
+// switched stay as earlier releases wrote them, and those can read them.
+func (o *object) forFile(former *object) *object {
+	if o.Kind != kindGroup || o.moves() == settings.MovesBalance || former.moves() != "" {
+		return o
+	}
+	return o.withSpec(func(g *groupSpec) { delete(g.Settings, settings.KeyMoves) })
+}
+
+// noteMoves remembers the groups whose file would give a new group another setting.
+func (e *Exported) noteMoves(file, is *object) {
+	if is.Kind != kindGroup || file.moves() != "" {
+		return
+	}
+	ofNew := settings.MovesHeal
+	if len(file.nodes) > 0 || decoded[groupSpec](file.doc).textSetting("last_copy") == settings.LastCopyServe {
+		ofNew = settings.MovesManual
+	}
+	for _, member := range is.members() {
+		if member.moves() != "" && member.moves() != ofNew {
+			e.otherMoves = append(e.otherMoves, fmt.Sprintf("%s (%s)", member.Name, member.moves()))
+		}
+	}
+}
+
+func (e *Exported) warnOfMoves() {
+	if e.otherMoves != nil {
+		e.warnf("add the setting moves to the files of these groups, or they would be created with a different one: %s", strings.Join(e.otherMoves, ", "))
+	}
+}
