@@ -14,7 +14,7 @@ export CGO_ENABLED = 0
 # Your own context must not send a test's commands to a real cluster.
 export LOCKSTEP_CONTEXT = none
 
-.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted simulate simulate-check worlds accidents backup-cost batches network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted simulate simulate-check worlds accidents backup-cost histories batches network sites moves mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 BUILD = version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/
@@ -147,6 +147,10 @@ backup-cost:
 worlds:
 	go test ./router/node/internal/worlds -count=1 -run TwoWorlds -worlds.seeds 1000 -timeout 1h
 
+# Decide on moves in 1,000 random histories of clusters. Takes minutes.
+histories:
+	go test ./router/node/internal/heal -count=1 -run Invariants -heal.seeds 1000 -timeout 1h
+
 # Compare runs in batches with single transactions, for 1,000 seeds. Takes minutes.
 batches:
 	go test ./engine/sql -count=1 -run ARunDoes -v -batches.seeds 1000 -timeout 1h
@@ -160,6 +164,10 @@ network: build
 sites: build
 	bin/bench sites
 	bin/bench sites --only switch --data 1GiB
+
+# Let sixteen groups under load follow nodes that join and fail, and heal 100 idle ones. Takes minutes.
+moves: build
+	bin/bench moves
 
 # Measure a mirror in PostgreSQL, and kill all its parts. Takes minutes.
 mirror: build

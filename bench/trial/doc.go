@@ -8,6 +8,7 @@
 //	RunStorm     faults of all kinds, in waves
 //	RunSites     a standby site follows, is switched to, and takes over (sites*.go)
 //	RunBackup    logs are shipped, all nodes are lost, and new ones are restored (backup*.go)
+//	RunMoves     nodes join and one is lost, and copies follow by themselves (moves*.go)
 //
 // All have the same clients (trial.go), except where a lost site or cluster may lose writes.
 // Transfers leave rows in a ledger, which shows how often each

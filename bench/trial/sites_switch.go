@@ -33,9 +33,14 @@ func (s *twoSites) loadBallast(ctx context.Context) error {
 		return err
 	}
 	defer bank.Close()
-	return bank.Load(ctx, "rows of 4 KiB", int(s.DataBytes/ballastBytes), ballastBatch, func(dst, id []byte, i int) []byte {
+	return addBallast(ctx, bank, s.DataBytes, s.Seed)
+}
+
+// addBallast is loadBallast for the group of any bank. It must have sitesSchema.
+func addBallast(ctx context.Context, bank *load.Bank, bytes int64, seed uint64) error {
+	return bank.Load(ctx, "rows of 4 KiB", int(bytes/ballastBytes), ballastBatch, func(dst, id []byte, i int) []byte {
 		var raw [ballastBytes / 4 * 3]byte
-		random := rand.NewPCG(s.Seed, uint64(i))
+		random := rand.NewPCG(seed, uint64(i))
 		for n := range raw {
 			raw[n] = byte(random.Uint64())
 		}

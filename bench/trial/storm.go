@@ -122,6 +122,8 @@ type storm struct {
 	missing  atomic.Int64 // lost packets
 	indexed  bool
 
+	movesCopies bool // the features' group heals and balances
+
 	mu       sync.Mutex
 	result   *Storm
 	suspects []*cluster.Node       // nodes that may have ended by themselves
@@ -237,7 +239,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	s.counters = &contenders{cluster: c, run: load.NewRun(), seed: cfg.Seed}
 	s.holders = &taskHolders{cluster: c, task: stormTask, seed: cfg.Seed}
 	reader := &standbyReader{day: s.day, cell: load.NewRun()}
-	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx), reader.prepare(ctx)); err != nil {
+	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx), reader.prepare(ctx), s.letFeaturesMove(ctx)); err != nil {
 		return err
 	}
 	live := &watchTrial{cluster: c, group: features.group}
@@ -267,11 +269,12 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		clients, s.began = append(clients, mirrored.work), time.Now()
 	}
 	var batches check.Result
+	var moves check.Results
 	err = t.during(ctx, func(ctx context.Context) error {
 		if err := s.injectBeside(ctx, clients); err != nil {
 			return err
 		}
-		batches = s.checkBatches(ctx)
+		batches, moves = s.checkBatches(ctx), s.checkMoves(ctx)
 		reader.finish(ctx)
 		return s.awaitEqualCopies(ctx) // the standby may be new
 	})
@@ -305,7 +308,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed, live.check()), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
+	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed, moves, live.check()), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
 	if users != nil {
 		apart, err := users.check(ctx, result.Faults["clock"] > 0)
 		if err != nil {

@@ -113,6 +113,7 @@ func stormFaults() []stormFault {
 		{"demote", operators, 0, false, operate(demotePrimary)},
 		{oldFolder, files, 1, false, putOldFolderBack},
 		{backupLoss, operators, 0, false, loseBackupFiles},
+		{"shun", operators, 1, false, shunNode},
 	}
 }
 

@@ -235,8 +235,8 @@ const (
 	replaced   = "the node refused it and was replaced"
 )
 
-// noticeTime is how long a node may take to notice damage. Before Pebble reports a wrong checksum, it tries to undo
-// 327,680 bits in turn. For a file's part of 256 KiB that hashes 86 GB, which took 110 s on a busy machine.
+// noticeTime is how long a node may take to notice damage. Before Pebble reports a wrong checksum, it flips each bit of the
+// block's first 40 KiB and hashes the block again. For a file's part of 256 KiB that is 86 GB, or minutes on a busy machine.
 const noticeTime = 3 * time.Minute
 
 // survive waits until a node with damaged files is ready again, and returns how it recovered. from

@@ -46,6 +46,8 @@ func TestUsage(t *testing.T) {
 		{"sites --data much", exitUsage, "--data"},
 		{"sites --groups 1", exitUsage, "groups 1: must be 2 to"},
 		{"backup --turns 0", exitUsage, "only with --kills 0 and --data"},
+		{"moves --groups 0 --many 0", exitUsage, "one above 0"},
+		{"moves --connections 8", exitUsage, "each of the 16 groups needs one"},
 		{"backup --data much", exitUsage, "--data"},
 		{"report nowhere", exitUsage, "reading the result nowhere"},
 		{"throughput --workload certify --rate 9", exitUsage, "--rate does not apply to certify"},

@@ -49,6 +49,7 @@ Faults: ` + strings.Join(trial.StormFaults(), ", ") + `.
   standby    the copy without a vote, which the fourth node has at first, is added anew
   promote    it gets a vote
   demote     it gets a vote, and the primary's copy loses its own
+  shun       a policy keeps the fourth group off a node; that group heals and balances
 
 The same seed gives the same waves. --list saves each fault and its result as a line.
 --replay injects the faults of such a list, which you may shorten.
