@@ -22,7 +22,14 @@ func (y layout) balances() bool { return y.Moves == settings.MovesBalance && y.N
 
 // loseNodeUnattended destroys a machine while the operator only watches. Afterwards the status has it replaced.
 func (l *life) loseNodeUnattended() {
-	lost := pick(l.dice, l.voters(l.operator.status(), pick(l.dice, groups)))
+	s := l.operator.status()
+	lost := pick(l.dice, l.voters(s, pick(l.dice, groups)))
+	// A recovery from a standby adds a vote, which may take the last spare machine.
+	lacksSpare := func(group string) bool { return len(l.freeMachines(s, group, lost.site)) == 0 }
+	if slices.ContainsFunc(groups, lacksSpare) {
+		l.addMachine(lost.site)
+		l.operator.watch("the new node has joined", l.operator.everyStatus(l.hasAllNodes))
+	}
 	lost.destroy()
 	l.amidFewFaults(func() {})
 	l.operator.watch("the groups have healed", l.operator.everyStatus(l.hasAllCopies))
