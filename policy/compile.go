@@ -192,7 +192,10 @@ func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, num
 		if of := problem.Object; (of == "node" || of == "group" || of == "task") && problem.Hint == "" {
 			hint = fmt.Sprintf(": a label is read as %s.labels.%s", of, problem.Field)
 		}
-		if strings.Contains(src, ".labels") && textBesideNumber.MatchString(problem.Error()) {
+		switch mixes := textBesideNumber.MatchString(problem.Error()); {
+		case mixes && strings.Contains(src, versionFunction+"("):
+			hint = ": write version(...) around both sides"
+		case mixes && strings.Contains(src, ".labels"):
 			hint = ": a label is text, so write double(...) around it"
 		}
 		within := tree.Within{Line: problem.Line, Column: problem.Column}

@@ -14,10 +14,11 @@ const versionPattern = `^v?[0-9]{1,6}([.][0-9]{1,6})?([.][0-9]{1,6})?([-+].*)?$`
 
 // versionSource turns a version into a number that compares like it. A pre-release comes just before its
 // release, as in Semantic Versioning. Any other text makes the conversion to int fail.
+// int refuses leading zeros, as in 22.04, so each part is padded and gets a leading 1.
 const versionSource = `!text.matches('` + versionPattern + `') ? int('no version: ' + text) :
 	[text.split('+')[0].replace('v', '', 1).split('-')].map(parts,
-		[parts[0].split('.') + ['0', '0']].map(n,
-			((int(n[0]) * 1000000 + int(n[1])) * 1000000 + int(n[2])) * 2 + (size(parts) == 1 ? 1 : 0)
+		[(parts[0].split('.') + ['0', '0']).map(s, int('1' + ('000000' + s).substring(size(s))) - 1000000)].map(n,
+			((n[0] * 1000000 + n[1]) * 1000000 + n[2]) * 2 + (size(parts) == 1 ? 1 : 0)
 		)[0]
 	)[0]`
 

@@ -41,6 +41,7 @@ func (p *Policy) warnOfExpressions(env *lang.Env) {
 		for _, operands := range x.survey.Orders {
 			warn(textOrderWarning(operands[0], operands[1]))
 			warn(percentWarning(operands[0], operands[1]))
+			warn(versionWarning(operands[0], operands[1]))
 		}
 		for _, src := range x.survey.Conversions {
 			warn(conversionWarning(env, src))
@@ -103,6 +104,17 @@ func percentWarning(a, b lang.Operand) string {
 		return ""
 	}
 	return fmt.Sprintf("%s is a share from 0 to 1, but is compared with %g: write %g for %[2]g%%", a.Path, b.Number, b.Number/100)
+}
+
+// versionWarning warns if a version is compared with a number, which any version exceeds.
+func versionWarning(a, b lang.Operand) string {
+	if a.Function != versionFunction {
+		a, b = b, a
+	}
+	if a.Function != versionFunction || b.Number == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a version is compared with the number %g, which nearly all versions exceed: write version('%[1]g')", b.Number)
 }
 
 // conversionWarning warns of a call with a literal text that fails. It is no error, because stored policies must compile.

@@ -25,7 +25,7 @@ func TestVersionsCompareByTheirNumbers(t *testing.T) {
 	}
 	ascending := [][]string{
 		{"0.0.0-20270102030405-0123456789ab+dirty"}, {"0.9.0"}, {"0.10.0-rc1", "0.10-dev"}, {"0.10.0", "v0.10", "0.10.0+build-7"},
-		{"0.10.11"}, {"1", "v1.0.0"}, {"999999.999999.999999"},
+		{"0.10.11"}, {"1", "v1.0.0"}, {"22.04", "22.4"}, {"22.10"}, {"999999.999999.999999"},
 	}
 	for i, equal := range ascending {
 		for k, others := range ascending {

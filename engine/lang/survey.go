@@ -21,10 +21,11 @@ type Survey struct {
 	Conversions []string
 }
 
-// Operand is a path as in Survey.Paths, a literal text or a literal number. It is zero for anything else.
+// Operand is a path as in Survey.Paths, a literal text, a literal number or a call. It is zero for anything else.
 type Operand struct {
 	Path, Text string
 	Number     float64
+	Function   string
 }
 
 // Survey analyses a source that Compile has accepted.
@@ -91,6 +92,7 @@ func operandOf(x ast.Expr) Operand {
 		if call.FunctionName() == operators.Index {
 			return operandOf(call.Args()[0]).member(operandOf(call.Args()[1]).Text)
 		}
+		return Operand{Function: call.FunctionName()}
 	}
 	return Operand{}
 }
