@@ -387,3 +387,14 @@ func TestAPolicyMayKeepCopiesWhereTheyAre(t *testing.T) {
 	n1.refuses("PUT", "/v1/policies/p", onlyOn("small", "n9"), 422, "invalid", "no node could ever hold it")
 	wantParts(t, n1.must("PUT", "/v1/policies/p", onlyOn("wide", "n9")), "no copy can be created or replaced")
 }
+
+func TestSlowAMoveThatBalancingUndoesIsAnswered(t *testing.T) { simulate(t, testAMoveThatIsUndone) }
+
+func testAMoveThatIsUndone(t *testing.T) {
+	n1 := cluster(t, 4, 3)[0]
+	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "balance", "heal_after": "1s"}`)
+	n1.must("PUT", "/v1/policies/avoid", `{"policy": "avoid", "task": "copy", "require": ["node.name != 'n4'"]}`)
+	n1.staysOn("n1", "n2", "n3")
+	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3"}`)
+	n1.awaitHealed("n1", "n2", "n3")
+}

@@ -120,7 +120,18 @@ func kindAfter(old catalog.Replica) string {
 // awaitPartition returns the status of a replica that was added or changed. With wait, it first waits
 // until the change is complete.
 func (adm *Admin) awaitPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (api.PartitionStatus, error) {
-	status := func() (s api.PartitionStatus, done bool) { return adm.addedStatus(group, spec) }
+	var last api.PartitionStatus
+	began := adm.Catalog.Current().Revision
+	status := func() (api.PartitionStatus, bool) {
+		s, done := adm.addedStatus(group, spec)
+		if s.Node != "" {
+			last = s
+		}
+		if isBalancedAway(adm.Catalog.Current(), group, spec.Node, began) {
+			return last, true
+		}
+		return s, done
+	}
 	if s, _ := status(); !wait {
 		return s, nil
 	}
