@@ -154,6 +154,7 @@ func nodeRemove(a *cli.App) *cobra.Command {
 		Use:   "remove NODE",
 		Short: "Remove a node from the cluster permanently",
 		Long: `Remove a drained or dead node permanently. Removing a node in use needs --force. The
+groups of a dead node lose its copies, and don't heal afterwards: wait until they have. The
 command always refuses if a group or the catalog would lose its majority or its last
 copy. No node can run with its data folder again. If that may have transactions that a
 recovery or failover has lost, keep it: "lockstep group salvage --data" reads it.`,

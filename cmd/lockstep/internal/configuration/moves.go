@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine"
+	"lockstep/policy"
 	"lockstep/router/settings"
 )
 
@@ -99,4 +100,15 @@ func (e *Exported) warnOfMoves() {
 	if e.otherMoves != nil {
 		e.warnf("add the setting moves to the files of these groups, or they would be created with a different one: %s", strings.Join(e.otherMoves, ", "))
 	}
+}
+
+// placingFirst puts the policies for copies before all else, because they choose the nodes of new groups.
+func placingFirst(changes []*Change) []*Change {
+	places := func(c *Change) bool {
+		if c.Kind != kindPolicy || c.is == nil {
+			return false
+		}
+		return decoded[map[string]any](c.is.doc)["task"] == policy.TaskCopy
+	}
+	return append(only(changes, places), only(changes, func(c *Change) bool { return !places(c) })...)
 }

@@ -127,14 +127,7 @@ func (p *Plan) adopted(file, existing *object) *object {
 	const unlabelled = "the group %s lacks the labels of the series %s, and labels never change: " +
 		"a policy for those labels misses it, and a pattern may not notice that a group is missing"
 	p.Warnings = append(p.Warnings, fmt.Sprintf(unlabelled, file.Name, file.series))
-	has := decoded[groupSpec](existing.doc).Labels
-	return file.withSpec(func(g *groupSpec) {
-		for _, label := range []string{series.NameLabel, series.CountLabel} {
-			if has[label] == "" {
-				delete(g.Labels, label)
-			}
-		}
-	})
+	return file.withSpec(func(g *groupSpec) { g.Labels = decoded[groupSpec](existing.doc).Labels })
 }
 
 // memberOf returns the series of a cluster's group.
