@@ -114,7 +114,7 @@ func versionWarning(a, b lang.Operand) string {
 	if a.Function != versionFunction || b.Number == 0 {
 		return ""
 	}
-	return fmt.Sprintf("a version is compared with the number %g, which nearly all versions exceed: write version('%[1]g')", b.Number)
+	return "a version is compared with a number, which nearly all versions exceed: write both sides like version('1.10')"
 }
 
 // conversionWarning warns of a call with a literal text that fails. It is no error, because stored policies must compile.

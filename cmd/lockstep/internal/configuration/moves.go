@@ -2,6 +2,7 @@ package configuration
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -102,13 +103,23 @@ func (e *Exported) warnOfMoves() {
 	}
 }
 
-// placingFirst puts the policies for copies before all else, because they choose the nodes of new groups.
-func placingFirst(changes []*Change) []*Change {
-	places := func(c *Change) bool {
-		if c.Kind != kindPolicy || c.is == nil {
-			return false
+// arrangeCopyPolicies puts the policies for copies before the new groups, whose nodes they choose. They follow the
+// changes of existing groups, because one of those may end balancing.
+func (p *Plan) arrangeCopyPolicies() {
+	var updates, policies, rest []*Change
+	createsGroup := false
+	for _, c := range p.Changes {
+		switch {
+		case c.Kind == kindGroup && c.was != nil:
+			updates = append(updates, c)
+		case c.Kind == kindPolicy && decoded[map[string]any](c.is.doc)["task"] == policy.TaskCopy:
+			policies = append(policies, c)
+		default:
+			rest = append(rest, c)
+			createsGroup = createsGroup || c.Kind == kindGroup
 		}
-		return decoded[map[string]any](c.is.doc)["task"] == policy.TaskCopy
 	}
-	return append(only(changes, places), only(changes, func(c *Change) bool { return !places(c) })...)
+	if createsGroup && policies != nil {
+		p.Changes = slices.Concat(updates, policies, rest)
+	}
 }

@@ -143,6 +143,7 @@ func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *P
 			refused.add(nil, err)
 		}
 	}
+	p.arrangeCopyPolicies()
 	p.warnOfPauses()
 	for _, was := range p.cluster.objects.sorted() {
 		if f.objects[was.key()] == nil {
@@ -275,7 +276,7 @@ func (p *Plan) Pending() int { return len(p.with(statusPlanned)) }
 // refused a consumer, task or mirror. Nothing depends on those.
 func (p *Plan) Apply(ctx context.Context, a *cli.App, done func(*Change)) error {
 	var failures []error
-	for _, c := range placingFirst(p.with(statusPlanned)) {
+	for _, c := range p.with(statusPlanned) {
 		err := p.apply(ctx, a, c)
 		c.Status = statusApplied
 		if ctx.Err() == nil && p.tolerates(c, err) {

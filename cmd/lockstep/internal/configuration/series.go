@@ -124,10 +124,15 @@ func (p *Plan) adopted(file, existing *object) *object {
 	if _, isMember := existing.memberOf(); isMember {
 		return file
 	}
-	const unlabelled = "the group %s lacks the labels of the series %s, and labels never change: " +
-		"a policy for those labels misses it, and a pattern may not notice that a group is missing"
-	p.Warnings = append(p.Warnings, fmt.Sprintf(unlabelled, file.Name, file.series))
-	return file.withSpec(func(g *groupSpec) { g.Labels = decoded[groupSpec](existing.doc).Labels })
+	const unlabelled = "the group %s lacks the labels of the series %s, and keeps its own, %v: " +
+		"a policy for the series' labels misses it, and a pattern may not notice that a group is missing"
+	has := decoded[groupSpec](existing.doc).Labels
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(has)) {
+		pairs = append(pairs, name+"="+has[name])
+	}
+	p.Warnings = append(p.Warnings, fmt.Sprintf(unlabelled, file.Name, file.series, pairs))
+	return file.withSpec(func(g *groupSpec) { g.Labels = has })
 }
 
 // memberOf returns the series of a cluster's group.
