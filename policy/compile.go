@@ -192,11 +192,8 @@ func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, num
 		if of := problem.Object; (of == "node" || of == "group" || of == "task") && problem.Hint == "" {
 			hint = fmt.Sprintf(": a label is read as %s.labels.%s", of, problem.Field)
 		}
-		switch mixes := textBesideNumber.MatchString(problem.Error()); {
-		case mixes && strings.Contains(src, versionFunction+"("):
-			hint = ": write version(...) around both sides"
-		case mixes && strings.Contains(src, ".labels"):
-			hint = ": a label is text, so write double(...) around it"
+		if hint == "" && problem.Hint == "" {
+			hint = mixedOrderHint(c.env.Survey(src))
 		}
 		within := tree.Within{Line: problem.Line, Column: problem.Column}
 		at.Report(Problem{Fault: tree.Invalid, Detail: problem.Error() + hint, Snippet: problem.Snippet, Within: within})

@@ -15,8 +15,6 @@ var (
 	looksLikeNumber  = regexp.MustCompile(`^-?[0-9]`)
 	looksLikeVersion = regexp.MustCompile(`^v[0-9]|^[0-9]+[.][0-9]+[.]`)
 	looksLikeField   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-	// textBesideNumber matches the compiler's complaint about such operands.
-	textBesideNumber = regexp.MustCompile(`not defined for (string and (int|double)|(int|double) and string)`)
 	// Dates, times and numbers with leading zeros do sort as text.
 	looksSortable = regexp.MustCompile(`^([0-9]{4}-[0-9]{2}|[0-9]{2}:[0-9]{2}|0[0-9])`)
 )
@@ -115,6 +113,21 @@ func versionWarning(a, b lang.Operand) string {
 		return ""
 	}
 	return "a version is compared with a number, which nearly all versions exceed: write both sides like version('1.10')"
+}
+
+// mixedOrderHint continues a compiler's error if the expression orders a text and a number. Otherwise it returns "".
+func mixedOrderHint(s lang.Survey) string {
+	for _, operands := range s.Orders {
+		for i, a := range operands {
+			switch b := operands[1-i]; {
+			case a.Function == versionFunction && (b.Text != "" || isText(b)):
+				return ": write version(...) around both sides"
+			case labelOf(a.Path) != "" && b.Number != 0:
+				return ": a label is text, so write double(...) around it"
+			}
+		}
+	}
+	return ""
 }
 
 // conversionWarning warns of a call with a literal text that fails. It is no error, because stored policies must compile.
