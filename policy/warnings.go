@@ -48,7 +48,8 @@ func (p *Policy) warnOfExpressions(env *lang.Env) {
 	for i, x := range p.prefer {
 		if example, clamped := p.isAlwaysClamped(x); clamped {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("a preference counts from 0 to 1, but %s has values such as %s%s, which all count as 0 or 1: "+
-				"divide it by its greatest value; to prefer less, write 1.0 - X for a share, and 1.0 / (1.0 + X) otherwise", p.Prefer[i].Expr, points(example), assumption(x)))
+				"divide it by its greatest value; to prefer less, write 1.0 - X for a share, and 1.0 / (1.0 + X) otherwise",
+				p.Prefer[i].Expr, points(example), assumption(x)))
 		}
 	}
 }

@@ -20,7 +20,8 @@ func TestSlowCopiesFollowNodesThatJoinAndFail(t *testing.T) {
 	for _, f := range result.Figures {
 		values[f.Name] = f.Value
 	}
-	for _, name := range []string{"rate while balancing", "longest pause while healing", "from the kill to a commit in each group", "memory of a node on four nodes"} {
+	wanted := []string{"rate while balancing", "longest pause while healing", "from the kill to a commit in each group", "memory of a node on four nodes"}
+	for _, name := range wanted {
 		if values[name] <= 0 {
 			t.Errorf("%q is missing: %+v", name, result.Figures)
 		}

@@ -22,8 +22,9 @@ func (adm *Admin) isArriving(cat *catalog.Catalog, g catalog.Group, p catalog.Re
 	})
 }
 
-// redirectMove sends a move elsewhere whose target is drained. A move of the new replica itself would leave the old one behind.
-func (adm *Admin) redirectMove(ctx context.Context, sys *replica.Replica, cat *catalog.Catalog, g catalog.Group, added catalog.Replica) (reason string, err error) {
+// redirectMove sends a move elsewhere whose target is drained, or returns why it can't yet.
+// A move of the new replica itself would leave the old one behind.
+func (adm *Admin) redirectMove(ctx context.Context, sys *replica.Replica, cat *catalog.Catalog, g catalog.Group, added catalog.Replica) (string, error) {
 	isAutomatic := slices.ContainsFunc(cat.Moves.ByGroup[g.Name], func(m catalog.Move) bool {
 		return m.Status == api.MoveRunning && m.To == added.Node
 	})

@@ -313,7 +313,8 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 		return refuse(NotFound, "the copy of group %s on node %s is being removed already: lockstep partition add %s %s", group, from, group, to)
 	}
 	if g.onOrAway(have.Replaces) != nil { // the copy that it replaces would stay
-		return refuse(InProgress, "the copy of group %s is still arriving on node %s: wait for that, or cancel it with lockstep partition remove %[1]s %[2]s", group, from)
+		const arriving = "the copy of group %s is still arriving on node %s: wait for that, or cancel it with lockstep partition remove %[1]s %[2]s"
+		return refuse(InProgress, arriving, group, from)
 	}
 	if other := g.replacement(old.ID); other != nil { // a second move would leave an extra replica
 		at := c.byID(other.Node).Name

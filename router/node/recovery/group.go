@@ -140,11 +140,13 @@ func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byt
 		case row.Node == p.At: // the source stays, even if it was leaving
 			// A successor since the plan may have taken over its data.
 			steps = append(steps, step{"require": step{"expr": fmt.Sprintf("copies.exists(c, c.node == params.node && c.replica == %d)", row.ID), "code": catalog.CodeStale}})
-			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "kind": "'data'", "state": "''", "replaces": replaces}}})
+			set := step{"replica": "1", "first": "1", "kind": "'data'", "state": "''", "replaces": replaces}
+			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": set}})
 		case row.Kind == catalog.KindWitness || row.Leaving:
 			steps = append(steps, step{"delete": step{"table": "partitions", "key": key}})
 		default:
-			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": fmt.Sprint(next), "first": "0", "state": "''", "replaces": replaces}}})
+			set := step{"replica": fmt.Sprint(next), "first": "0", "state": "''", "replaces": replaces}
+			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": set}})
 			next++
 		}
 	}

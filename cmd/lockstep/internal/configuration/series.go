@@ -170,7 +170,8 @@ func (p *Plan) checkSameCount(file *object) error {
 	}
 	existing, isLabelled := p.cluster.seriesNamed(wanted.Name)
 	if isLabelled && existing != wanted {
-		return file.wrong("/count", "the series has %d groups, and another count would send keys to groups without their data: write %[1]d, or %s", existing.Count, remedy)
+		const otherCount = "the series has %d groups, and another count would send keys to groups without their data: write %[1]d, or %s"
+		return file.wrong("/count", otherCount, existing.Count, remedy)
 	}
 	missing := only(wanted.Groups(), func(group string) bool { return p.cluster.groups[group] == nil })
 	if isLabelled && len(missing) > 0 {

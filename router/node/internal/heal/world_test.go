@@ -39,7 +39,10 @@ func newWorld(t testing.TB, compiler *policy.Compiler) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &world{compiler: compiler, frozen: map[string]bool{}, closed: map[string]bool{}, heard: map[string]bool{}, cut: map[string][]string{}, onBegin: func(Step) {}}
+	w := &world{
+		compiler: compiler, onBegin: func(Step) {},
+		frozen: map[string]bool{}, closed: map[string]bool{}, heard: map[string]bool{}, cut: map[string][]string{},
+	}
 	w.Now, w.Policies = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), set
 	return w
 }
