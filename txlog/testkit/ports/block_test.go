@@ -17,3 +17,9 @@ func TestPortsComeFromABlockThatNoOtherRunTakes(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPortIsOneThatBrowsersRefuse(t *testing.T) {
+	if b := (&taken{start: first}); b.free(10080) {
+		t.Error("a console at port 10080 can't be opened")
+	}
+}

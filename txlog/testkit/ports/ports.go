@@ -18,6 +18,8 @@ const (
 	first     = 10000
 	last      = 20000
 	blockSize = 400
+	// refusedByBrowsers is the only port of this range that the Fetch standard lists as a bad port.
+	refusedByBrowsers = 10080
 )
 
 // block is this process's block. It is kept until the process exits.
@@ -107,6 +109,9 @@ func (b *taken) allFree(port int, offsets []int) bool {
 }
 
 func (b *taken) free(port int) bool {
+	if port == refusedByBrowsers {
+		return false
+	}
 	if port >= b.start+blockSize || b.promised[port-b.start] || b.held[port-b.start] {
 		return false
 	}
