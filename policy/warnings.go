@@ -123,7 +123,7 @@ func mixedOrderHint(s lang.Survey) string {
 			switch b := operands[1-i]; {
 			case a.Function == versionFunction && (b.Text != "" || isText(b)):
 				return ": write version(...) around both sides"
-			case labelOf(a.Path) != "" && b.Number != 0:
+			case labelOf(a.Path) != "" && b.Text == "" && !isText(b):
 				return ": a label is text, so write double(...) around it"
 			}
 		}
