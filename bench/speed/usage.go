@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"github.com/shirou/gopsutil/v4/cpu"
-	"github.com/shirou/gopsutil/v4/process"
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/client"
 )
 
@@ -94,23 +94,14 @@ func readUsage(ctx context.Context, c *cluster.Cluster) (*usageSnapshot, error) 
 
 // process reads the usage of a process on this machine.
 func (m *usageSnapshot) process(ctx context.Context, name string, pid int) error {
-	p, err := process.NewProcessWithContext(ctx, int32(pid))
+	used, err := harness.ReadUsage(ctx, pid)
 	if err != nil {
 		return fmt.Errorf("reading the usage of %s's process: %w", name, err)
 	}
-	times, err := p.TimesWithContext(ctx)
-	memory, failed := p.MemoryInfoWithContext(ctx)
-	if err := errors.Join(err, failed); err != nil {
-		return fmt.Errorf("reading the usage of %s's process: %w", name, err)
-	}
-	now := reading{
-		name: name, at: time.Now(), seconds: times.User + times.System, memory: float64(memory.RSS) / (1 << 20), processors: float64(runtime.NumCPU()),
-		peak: peakMemory(pid),
-	}
-	if counters, err := p.IOCountersWithContext(ctx); err == nil { // not every system has them
-		now.written = float64(counters.DiskWriteBytes)
-	}
-	m.processes = append(m.processes, now)
+	m.processes = append(m.processes, reading{
+		name: name, at: time.Now(), processors: float64(runtime.NumCPU()),
+		seconds: used.Seconds, memory: used.ResidentMB, peak: peakMemory(pid), written: used.Written,
+	})
 	return nil
 }
 

@@ -2,15 +2,14 @@ package trial
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/shirou/gopsutil/v4/process"
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/bench/check"
 	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/client"
 )
 
@@ -107,28 +106,23 @@ func (m *movesRun) noteIdleCost(ctx context.Context, where string) error {
 		return err
 	}
 	after, resident, err := m.usage(ctx)
-	m.note("memory of a node "+where, resident/(1<<20), "MiB")
+	m.note("memory of a node "+where, resident, "MiB")
 	m.note("processor time of a node "+where, 100*(after-before)/m.Time.Seconds(), "% of a core")
 	return err
 }
 
 // usage returns the average of the living nodes: the processor time so far, and the resident memory.
-func (m *movesRun) usage(ctx context.Context) (seconds, bytes float64, err error) {
+func (m *movesRun) usage(ctx context.Context) (seconds, residentMB float64, err error) {
 	nodes := m.living()
 	for _, n := range nodes {
-		p, err := process.NewProcessWithContext(ctx, int32(n.PID()))
+		used, err := harness.ReadUsage(ctx, n.PID())
 		if err != nil {
 			return 0, 0, fmt.Errorf("reading the usage of %s: %w", n.Name, err)
 		}
-		times, timesErr := p.TimesWithContext(ctx)
-		memory, memoryErr := p.MemoryInfoWithContext(ctx)
-		if err := errors.Join(timesErr, memoryErr); err != nil {
-			return 0, 0, fmt.Errorf("reading the usage of %s: %w", n.Name, err)
-		}
-		seconds += times.User + times.System
-		bytes += float64(memory.RSS)
+		seconds += used.Seconds
+		residentMB += used.ResidentMB
 	}
-	return seconds / float64(len(nodes)), bytes / float64(len(nodes)), nil
+	return seconds / float64(len(nodes)), residentMB / float64(len(nodes)), nil
 }
 
 func (m *movesRun) auditMany(ctx context.Context, groups []string) (all check.Results, err error) {

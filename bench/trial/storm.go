@@ -308,7 +308,8 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed, moves, live.check()), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
+	result.Checks = slices.Concat(result.Checks, counters, spanning, mixed, moves, live.check())
+	result.Checks = append(result.Checks, ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
 	if users != nil {
 		apart, err := users.check(ctx, result.Faults["clock"] > 0)
 		if err != nil {

@@ -19,7 +19,9 @@ import (
 )
 
 func groupCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups", groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a), salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a), groupFor(a))
+	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups",
+		groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a),
+		salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a), groupFor(a))
 }
 
 func groupCreate(a *cli.App) *cobra.Command {

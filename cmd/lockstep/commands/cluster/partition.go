@@ -16,7 +16,8 @@ import (
 )
 
 func partitionCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("partition", "List, add, move and remove the copies of groups", partitionList(a), partitionAdd(a), partitionPromote(a), partitionDemote(a), partitionRemove(a), partitionMove(a), partitionMoves(a))
+	return a.ParentCommand("partition", "List, add, move and remove the copies of groups",
+		partitionList(a), partitionAdd(a), partitionPromote(a), partitionDemote(a), partitionRemove(a), partitionMove(a), partitionMoves(a))
 }
 
 func partitionList(a *cli.App) *cobra.Command {

@@ -185,8 +185,8 @@ func (s *sqlRunner) checkSameColumns(first, other []client.Column, group string)
 		}
 		return strings.Join(parts, ", ")
 	}
-	return &client.Problem{Code: "invalid", Detail: fmt.Sprintf("%s returns the columns (%s), but %s returns (%s): name those that all groups have, or give them one schema",
-		s.matched[0], describe(first), group, describe(other))}
+	const detail = "%s returns the columns (%s), but %s returns (%s): name those that all groups have, or give them one schema"
+	return &client.Problem{Code: "invalid", Detail: fmt.Sprintf(detail, s.matched[0], describe(first), group, describe(other))}
 }
 
 func withGroupColumn(columns []client.Column) []client.Column {
