@@ -321,6 +321,58 @@ func testDrainingATarget(t *testing.T) {
 	wantParts(t, n1.must("GET", "/v1/audit", ""), "n4 gives up its copies", `"n3 to n5"`) // both moves are automatic
 }
 
+func TestSlowRemovingADeadNodeReplacesItsCopiesAtOnce(t *testing.T) {
+	simulate(t, testRemovingADeadNode)
+}
+
+func testRemovingADeadNode(t *testing.T) {
+	nodes := cluster(t, 4, 3)
+	n1 := nodes[0]
+	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "heal", "heal_after": "1h"}`)
+	n1.must("POST", "/v1/groups", `{"name": "manual", "nodes": ["n1", "n2", "n3"]}`)
+	nodes[2].crash()
+	n1.awaitMove(api.MoveWaiting, "n3 has been silent for less than")
+	n1.must("DELETE", "/v1/nodes/n3", "")
+	n1.awaitHealed("n1", "n2", "n4")
+	if got := n1.copies("manual"); !slices.Equal(got, []string{"n1", "n2"}) {
+		t.Errorf("the group that doesn't heal is on %v", got)
+	}
+}
+
+func TestSlowForceEndsARemovalWhoseCopyCannotMove(t *testing.T) { simulate(t, testForcingARemoval) }
+
+func testForcingARemoval(t *testing.T) {
+	var h halting
+	nodes := cluster(t, 4, 3, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
+	n1 := nodes[0]
+	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "heal", "heal_after": "1h"}`)
+	h.at("evacuate bank")
+	nodes[2].crash()
+	n1.awaitMove(api.MoveWaiting, "n3 has been silent for less than")
+	n1.must("DELETE", "/v1/nodes/n3?wait=false", "")
+	n1.staysOn("n1", "n2", "n3")
+	n1.must("DELETE", "/v1/nodes/n3?force=true", "")
+	n1.staysOn("n1", "n2")
+}
+
+func TestSlowRemovingANodeDuringItsHealingAddsNoCopy(t *testing.T) {
+	simulate(t, testRemovingANodeDuringHealing)
+}
+
+func testRemovingANodeDuringHealing(t *testing.T) {
+	var h halting
+	nodes := cluster(t, 5, 3, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
+	n1 := nodes[0]
+	n1.must("PUT", "/v1/groups/bank/settings", quickHealing)
+	h.at("promote in bank")
+	nodes[2].crash()
+	n1.awaitMove(api.MoveRunning, "")
+	n1.must("DELETE", "/v1/nodes/n3?wait=false", "")
+	h.at("")
+	n1.awaitHealed("n1", "n2", "n4")
+	n1.staysOn("n1", "n2", "n4")
+}
+
 func TestSlowReplacingTheDeadTargetOfAMoveMovesOn(t *testing.T) {
 	simulate(t, testReplacingADeadTarget)
 }

@@ -5,14 +5,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/process"
-	"lockstep/txlog"
 )
 
 // maxLabels is how many labels an operator can set on a node.
@@ -69,63 +67,6 @@ func (adm *Admin) UndrainNode(ctx context.Context, node string) (api.NodeDetail,
 
 func unknownNode(node string) *api.Problem {
 	return &api.Problem{Code: "not_found", Detail: fmt.Sprintf("the cluster has no node %q", node)}
-}
-
-// RemoveNode removes a node from the cluster permanently.
-func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool) (api.NodeDetail, error) {
-	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
-		if err := orNil(adm.Placer.Cluster(cat).RemoveNode(node, force)); err != nil {
-			return nil, err
-		}
-		row, _ := cat.NodeNamed(node)
-		return map[string]any{"id": row.ID.String(), "successor": "", "abandon": true}, nil
-	})
-}
-
-// ReplaceNode moves all replicas of a node to another one, then removes the node.
-func (adm *Admin) ReplaceNode(ctx context.Context, node, with string, wait bool) (api.NodeDetail, error) {
-	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
-		if err := orNil(adm.Placer.Cluster(cat).ReplaceNode(node, with)); err != nil {
-			return nil, err
-		}
-		row, _ := cat.NodeNamed(node)
-		next, _ := cat.NodeNamed(with)
-		return map[string]any{"id": row.ID.String(), "successor": next.ID.String(), "abandon": false}, nil
-	})
-}
-
-// depart starts the removal of a node. If wait is set, it waits until the node has left.
-func (adm *Admin) depart(ctx context.Context, node string, wait bool, decide func(cat *catalog.Catalog) (map[string]any, error)) (api.NodeDetail, error) {
-	var id txlog.NodeID
-	var replica uint64
-	_, err := adm.changeWhenFree(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
-		params, err := decide(cat)
-		if err != nil {
-			return nil, err
-		}
-		row, _ := cat.NodeNamed(node)
-		id, replica = row.ID, row.Replica
-		if row.Leaving && params["successor"] == successorText(row) {
-			return nil, nil
-		}
-		return catalog.Call("remove_node", params), nil
-	})
-	if err != nil || !wait {
-		return adm.Monitor.NodeDetail(node), err
-	}
-	// Compare ids, because a new node may take the name. Also wait for the catalog vote to go:
-	// until then the cluster may not survive another failure.
-	return adm.awaitNode(ctx, node, func(row catalog.Node, ok bool) bool {
-		voters := adm.Monitor.CatalogVoters()
-		return (!ok || row.ID != id) && voters != nil && !slices.Contains(voters, replica)
-	})
-}
-
-func successorText(row catalog.Node) string {
-	if row.Successor == 0 {
-		return ""
-	}
-	return row.Successor.String()
 }
 
 // SetNode changes a node's labels or the group that it is dedicated to.

@@ -591,6 +591,21 @@ procedures:
                   - scan: {table: partitions, prefix: ["c.group"], as: all}
                   - require: {expr: "all.exists(p, p.node != params.id && p.kind == 'data' && p.state == '')", code: stale}
                   - update: {table: partitions, key: ["c.group", "c.node"], set: {state: "'leaving'", replaces: "''"}}
+  # since 18
+  # Like remove_node with abandon, but the replicas of the groups in moved first go to other nodes.
+  move_and_remove_node:
+    params: {id: string, moved: [string]}
+    steps:
+      - update: {table: nodes, key: ["params.id"], set: {state: "'draining'", evacuate: "true", leaving: "true", successor: "''"}}
+      - scan: {table: partitions, index: by_node, prefix: ["params.id"], as: copies}
+      - each:
+          in: "copies.filter(c, !(c.group in params.moved))"
+          as: c
+          do:
+            - scan: {table: partitions, prefix: ["c.group"], as: all}
+            - require: {expr: "all.exists(p, p.node != params.id && p.kind == 'data' && p.state == '')", code: stale}
+            - update: {table: partitions, key: ["c.group", "c.node"], set: {state: "'leaving'", replaces: "''"}}
+  # end
   # Removes an empty node from the cluster.
   drop_node:
     params: {id: string}

@@ -70,6 +70,16 @@ func (c *Cluster) RemoveNode(node string, force bool) *Refusal {
 	if len(groups) > 0 && n.Available && !n.Draining && !force {
 		return refuse(InUse, "node %s has copies of %s: lockstep node drain %s --partitions moves them to other nodes, lockstep node replace %s --with NODE to that one; --force removes them with the node", node, strings.Join(names, ", "), node, node)
 	}
+	return c.Abandon(node)
+}
+
+// Abandon checks that the groups and the catalog can do without a node's replicas.
+func (c *Cluster) Abandon(node string) *Refusal {
+	n, r := c.node(node)
+	if r != nil {
+		return r
+	}
+	groups, _ := c.groupsOn(n.ID)
 	for _, g := range groups {
 		if r := c.without(g, n.ID); r != nil {
 			return r

@@ -154,8 +154,10 @@ func nodeRemove(a *cli.App) *cobra.Command {
 		Use:   "remove NODE",
 		Short: "Remove a node from the cluster permanently",
 		Long: `Remove a drained or dead node permanently. Removing a node in use needs --force. The
-groups of a dead node lose its copies, and don't heal afterwards: wait until they have. The
-command always refuses if a group or the catalog would lose its majority or its last
+copies of groups that heal first move to other nodes, if any fit and --force isn't given.
+Other groups keep one copy fewer.
+
+The command always refuses if a group or the catalog would lose its majority or its last
 copy. No node can run with its data folder again. If that may have transactions that a
 recovery or failover has lost, keep it: "lockstep group salvage --data" reads it.`,
 		Args: cobra.ExactArgs(1),
