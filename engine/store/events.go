@@ -74,7 +74,11 @@ func (s *Store) pebbleOptions(fs vfs.FS, fail *failure) *pebble.Options {
 			},
 		},
 	}
-	o.TargetFileSizes[0], o.TargetFileSizes[1] = l0FileBytes, l0FileBytes
+	// A flushed table may span ten times its target size in the level below, and its compaction rewrites all of
+	// that. With a small memtable, that would be an unchanged table between two busy ones, again and again.
+	o.TargetFileSizes[0] = min(l0FileBytes, int64(s.opt.MemTableBytes))
+	o.TargetFileSizes[1] = l0FileBytes
+	o.FlushSplitBytes = flushSplitBytes
 	if s.opt.Cache != nil {
 		o.Cache = s.opt.Cache.cache
 	} else {

@@ -64,6 +64,9 @@ const (
 	// small.
 	l0FileBytes = 8 << 20
 
+	// flushSplitBytes is Pebble's default for that size. Less would give a flush more tables to sync.
+	flushSplitBytes = 2 * l0FileBytes
+
 	// l0PollInterval is how often a waiting commit checks the sublevels.
 	l0PollInterval = 5 * time.Millisecond
 
@@ -97,8 +100,10 @@ const (
 	// maxVarintBytes is the length of the longest varint in a block.
 	maxVarintBytes = 5
 
-	// tableBytes is the size of the tables that a recovery writes.
-	tableBytes = 64 << 20
+	// A recovery writes tables of l0FileBytes, because the first change of a key rewrites its whole table.
+	// In a large store they grow to a tableShare of the data before them, up to maxTableBytes.
+	tableShare    = 64
+	maxTableBytes = 64 << 20
 
 	// formatVersion fixes Pebble's format on disk. Raising it can't be undone. This is
 	// the first one with a checksum in table footers.

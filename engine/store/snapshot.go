@@ -124,7 +124,8 @@ type recovery struct {
 	db     *pebble.DB
 	tables []string
 	w      *sstable.Writer
-	size   int // of the current table
+	size   int64 // of the current table
+	total  int64 // of all tables
 }
 
 func (r *recovery) incoming() string { return r.s.path(r.name + incomingSuffix) }
@@ -208,6 +209,7 @@ func (r *recovery) readBlock(fs vfs.FS, d *decoder) error {
 }
 
 func (r *recovery) put(fs vfs.FS, key, val []byte) error {
+	tableBytes := min(max(r.total/tableShare, l0FileBytes), maxTableBytes)
 	if r.w != nil && r.size >= tableBytes {
 		if err := r.endTable(); err != nil {
 			return err
@@ -226,7 +228,9 @@ func (r *recovery) put(fs vfs.FS, key, val []byte) error {
 		r.tables = append(r.tables, path)
 		r.size = 0
 	}
-	r.size += len(key) + len(val)
+	size := int64(len(key) + len(val))
+	r.size += size
+	r.total += size
 	return r.w.Set(key, val)
 }
 
