@@ -50,7 +50,7 @@ A failed check fails the run. A missed goal doesn't, because it depends on the m
 	f.Var(&data, "data", "size of their data in all")
 	f.IntVar(&cfg.Many, "many", 100, "idle groups")
 	f.DurationVar(&cfg.HealAfter, "heal-after", 10*time.Second, "the groups' setting heal_after")
-	f.DurationVar(&cfg.Time, "time", 10*time.Second, "duration of each measurement without moves")
+	f.DurationVar(&cfg.Time, "time", 30*time.Second, "duration of each measurement without moves")
 	f.IntVar(&cfg.Connections, "connections", 64, "callers of all groups together, each with one request at a time")
 	f.IntVar(&cfg.Accounts, "accounts", 1000, "accounts of each group")
 	return cmd
