@@ -1432,9 +1432,10 @@ paths:
       tags: [nodes]
       operationId: removeNode
       summary: Remove a node permanently
+      description: Its copies of groups that heal first move to other nodes, if any fit. That takes as long as copying them.
       parameters:
         - {$ref: '#/components/parameters/WaitParam'}
-        - {name: force, in: query, schema: {type: boolean}, description: 'Remove it even if it has copies, as long as no group loses its majority or its last copy'}
+        - {name: force, in: query, schema: {type: boolean}, description: 'Move no copies, and remove it even if it is running, as long as no group loses its majority or its last copy'}
       responses:
         '200': {$ref: '#/components/responses/NodeAnswer'}
         '202': {$ref: '#/components/responses/NodeAnswer'}

@@ -59,12 +59,13 @@ const (
 	// Each level rewrites all data once more.
 	lBaseBytes = 512 << 20
 
-	// l0FileBytes is the size of tables in level 0 and the level below. It doubles at
-	// each further level. Appending data rewrites the last tables, so these should be
-	// small.
+	// l0FileBytes is the size of tables in the level below level 0, and the most in
+	// level 0. It doubles at each further level. Appending data rewrites the last tables,
+	// so these should be small.
 	l0FileBytes = 8 << 20
 
-	// flushSplitBytes is Pebble's default for that size. Less would give a flush more tables to sync.
+	// flushSplitBytes is how much of level 0 lies between two keys at which a flush begins
+	// a new table. Less would give a flush more tables to sync.
 	flushSplitBytes = 2 * l0FileBytes
 
 	// l0PollInterval is how often a waiting commit checks the sublevels.

@@ -108,7 +108,8 @@ func (c *Client) UndrainNode(ctx context.Context, node string) (json.RawMessage,
 	return c.administer(ctx, http.MethodPost, nodePath(node, "undrain"), nil, nil)
 }
 
-// RemoveNode removes a node permanently. With force it may still be in use.
+// RemoveNode removes a node permanently. Its copies of groups that heal move first.
+// With force none moves, and the node may still be in use.
 func (c *Client) RemoveNode(ctx context.Context, node string, force, wait bool) (json.RawMessage, error) {
 	q := url.Values{}
 	setFlag(q, "force", force)

@@ -61,6 +61,9 @@ func (adm *Admin) reconcileNode(ctx context.Context, sys *replica.Replica, row c
 			leads++
 		}
 	}
+	if len(reasons) > 0 && isBeingRemoved(row) {
+		reasons = append(reasons, fmt.Sprintf("lockstep node remove %s --force drops the copies that haven't moved", row.Name))
+	}
 	switch {
 	case row.Leaving && left == 0 && !adm.Self.Halted("drop "+row.Name):
 		return reasons, adm.Catalog.Apply(ctx, sys, catalog.Call("drop_node", map[string]any{"id": row.ID.String()}))

@@ -18,44 +18,49 @@ func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool)
 			return nil, err
 		}
 		row, _ := cat.NodeNamed(node)
-		isBeingRemoved := row.Leaving && row.Successor == 0
-		switch {
-		case isBeingRemoved && force && hasStayingReplica(cat, row.ID):
-			if err := orNil(c.Abandon(node)); err != nil {
-				return nil, err
-			}
-		case isBeingRemoved:
+		dropsMore := force && hasStayingReplica(cat, row.ID)
+		if isBeingRemoved(row) && !dropsMore {
 			return nil, nil
-		case !force:
-			if moved := adm.groupsToMove(cat, row.ID); moved != nil {
-				return catalog.Call("move_and_remove_node", map[string]any{"id": row.ID.String(), "moved": moved}), nil
+		}
+		// The checks above pass a node that is leaving already, but its groups may have lost others since.
+		if err := orNil(c.Abandon(node)); err != nil {
+			return nil, err
+		}
+		if !force {
+			if moved, dropped := adm.sortReplicas(cat, row); len(moved) > 0 {
+				return catalog.Call("move_and_remove_node", map[string]any{"id": row.ID.String(), "dropped": dropped}), nil
 			}
 		}
 		return catalog.Call("remove_node", map[string]any{"id": row.ID.String(), "successor": "", "abandon": true}), nil
 	})
 }
 
+// isBeingRemoved reports whether a node leaves without a successor.
+func isBeingRemoved(row catalog.Node) bool { return row.Leaving && row.Successor == 0 }
+
 func hasStayingReplica(cat *catalog.Catalog, node txlog.NodeID) bool {
 	return slices.ContainsFunc(cat.AllReplicas, func(p catalog.Replica) bool { return p.Node == node && !p.Leaving })
 }
 
-// groupsToMove returns the groups that heal, have a vote on a node, and have another node for it. Healing
-// couldn't replace these copies after the removal, because nothing would tell that a group had one more.
-func (adm *Admin) groupsToMove(cat *catalog.Catalog, node txlog.NodeID) (names []string) {
-	if cat.Version < catalog.MovesVersion {
-		return nil
-	}
+// sortReplicas returns the groups whose replicas move before a node is removed, and the groups that lose theirs.
+// Healing couldn't replace a replica after the removal, because nothing would tell that its group had one more.
+func (adm *Admin) sortReplicas(cat *catalog.Catalog, row catalog.Node) (moved, dropped []string) {
 	c := adm.Placer.RankedCluster(cat, nil)
+	dropped = []string{} // the procedure takes no null
 	for _, g := range cat.Groups {
-		p, has := cat.Replica(g.Name, node)
-		if !has || p.Leaving || p.Kind != catalog.KindData || g.Settings().Moves == settings.MovesManual {
+		p, has := cat.Replica(g.Name, row.ID)
+		if !has {
 			continue
 		}
-		if _, refused := c.Place(g.Name, uint64(node)); refused == nil {
-			names = append(names, g.Name)
+		heals := cat.Version >= catalog.MovesVersion && g.Settings().Moves != settings.MovesManual
+		returnsByItself := p.Kind == catalog.KindWitness || p.Kind == catalog.KindStandby && cat.Passive(row)
+		if heals && !p.Leaving && !returnsByItself && c.CanPlace(g.Name, uint64(row.ID)) {
+			moved = append(moved, g.Name)
+		} else {
+			dropped = append(dropped, g.Name)
 		}
 	}
-	return names
+	return moved, dropped
 }
 
 // ReplaceNode moves all replicas of a node to another one, then removes the node.

@@ -592,19 +592,18 @@ procedures:
                   - require: {expr: "all.exists(p, p.node != params.id && p.kind == 'data' && p.state == '')", code: stale}
                   - update: {table: partitions, key: ["c.group", "c.node"], set: {state: "'leaving'", replaces: "''"}}
   # since 18
-  # Like remove_node with abandon, but the replicas of the groups in moved first go to other nodes.
+  # Like remove_node with abandon, but only for the groups in dropped. The other replicas first go to other nodes.
   move_and_remove_node:
-    params: {id: string, moved: [string]}
+    params: {id: string, dropped: [string]}
     steps:
       - update: {table: nodes, key: ["params.id"], set: {state: "'draining'", evacuate: "true", leaving: "true", successor: "''"}}
-      - scan: {table: partitions, index: by_node, prefix: ["params.id"], as: copies}
       - each:
-          in: "copies.filter(c, !(c.group in params.moved))"
-          as: c
+          in: params.dropped
+          as: group
           do:
-            - scan: {table: partitions, prefix: ["c.group"], as: all}
+            - scan: {table: partitions, prefix: [group], as: all}
             - require: {expr: "all.exists(p, p.node != params.id && p.kind == 'data' && p.state == '')", code: stale}
-            - update: {table: partitions, key: ["c.group", "c.node"], set: {state: "'leaving'", replaces: "''"}}
+            - update: {table: partitions, key: [group, "params.id"], set: {state: "'leaving'", replaces: "''"}}
   # end
   # Removes an empty node from the cluster.
   drop_node:

@@ -56,6 +56,8 @@ type NodeReport struct {
 	// UptimeSeconds is the age of its process.
 	UptimeSeconds int64 `json:"uptime_seconds"`
 	measure.Sample
+	// Disk is the size of its disk, and the room on it. Older versions don't report it.
+	Disk measure.Space `json:"disk,omitzero"`
 	// DiskWarning is its setting of that name. Older versions don't report it.
 	DiskWarning *int                   `json:"disk_warning,omitempty"`
 	Certificate *api.CertificateStatus `json:"certificate,omitempty"`
@@ -207,6 +209,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 		OS: runtime.GOOS, Arch: runtime.GOARCH, UptimeSeconds: int64(time.Since(mon.pulse.started) / time.Second), Sample: mon.Self.Meter.Sample(),
 		DiskWarning: &mon.Self.Config.DiskWarning, NoBackups: mon.Self.Config.BackupDir == "", Deploys: mon.Self.Config.Deployed && !mon.Self.Config.OpenDeploy,
 	}
+	r.Disk = mon.Self.Meter.Space()
 	if mon.Self.Draining.Load() {
 		r.Status = "draining"
 	}

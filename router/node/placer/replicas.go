@@ -5,6 +5,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/heal"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/txlog"
@@ -60,7 +61,20 @@ func (pl *Placer) catalogReplicas(cat *catalog.Catalog) []plan.Replica {
 func (pl *Placer) RankedCluster(cat *catalog.Catalog, labels map[string]string) *plan.Cluster {
 	c := pl.Cluster(cat)
 	c.Rank = func(g *plan.Group, from uint64) plan.Ranking { return pl.rankNodes(cat, c, g, from, labels) }
+	c.HasRoom = pl.hasRoom
 	return c
+}
+
+// hasRoom applies the rule of automatic moves to a node's disk.
+func (pl *Placer) hasRoom(g *plan.Group, node uint64) bool {
+	var size int64
+	for _, o := range g.Replicas {
+		r, _ := pl.Monitor.CachedReport(txlog.NodeID(o.Node))
+		size = max(size, r.Groups[g.Name].SizeBytes)
+	}
+	r, _ := pl.Monitor.CachedReport(txlog.NodeID(node))
+	target := heal.Node{DiskBytes: r.Disk.Total, Room: r.Disk.Room, DiskLow: r.DiskLow}
+	return target.HasRoomFor(size)
 }
 
 // rankNodes asks the policies to rank the nodes for a group's next replica. It ignores the replica

@@ -39,7 +39,7 @@ func (c *Cluster) On(group string, nodes []string) ([]Node, *Refusal) {
 	return chosen, nil
 }
 
-// Place chooses a new node for the group's replica on the node from.
+// Place chooses a new node for the group's replica on the node from. It prefers those with room for it.
 func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
 	g, r := c.group(group)
 	if r != nil {
@@ -49,12 +49,27 @@ func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
 	if old, at := g.on(from), c.byID(from); old != nil && old.Standby && at.Passive {
 		fits = func(n *Node) bool { return n.Site == at.Site }
 	}
+	if n, _ := c.best(g, from, func(n *Node) bool { return fits(n) && c.hasRoom(g, n.ID) }); n != nil {
+		return *n, nil
+	}
 	n, refused := c.best(g, from, fits)
 	if n == nil {
 		return Node{}, refuse(TooFewNodes, "no other node may have the copy of group %s that is on node %s: add a node, or remove the copy (lockstep partition remove %s %s)%s", group, c.byID(from).Name, group, c.byID(from).Name, refused)
 	}
 	return *n, nil
 }
+
+// CanPlace reports whether Place finds a node with room.
+func (c *Cluster) CanPlace(group string, from uint64) bool {
+	n, refused := c.Place(group, from)
+	if refused != nil {
+		return false
+	}
+	g, _ := c.group(group)
+	return c.hasRoom(g, n.ID)
+}
+
+func (c *Cluster) hasRoom(g *Group, node uint64) bool { return c.HasRoom == nil || c.HasRoom(g, node) }
 
 // best returns the node that fits for a group's next replica, ignoring the replica on the node from. It
 // prefers the highest policy score, then the zone with the fewest of the group's replicas, then the

@@ -19,8 +19,8 @@ type Nodes interface {
 	DrainNode(ctx context.Context, node string, partitions, wait bool) (api.NodeDetail, error)
 	// UndrainNode returns a node to service.
 	UndrainNode(ctx context.Context, node string) (api.NodeDetail, error)
-	// RemoveNode removes a node permanently. With force it may be in use, as long as no group loses
-	// its majority or its last replica.
+	// RemoveNode removes a node permanently. With force no replica moves first, and the node may be
+	// in use, as long as no group loses its majority or its last replica.
 	RemoveNode(ctx context.Context, node string, force, wait bool) (api.NodeDetail, error)
 	// ReplaceNode moves all replicas of a node to another one, then removes the node.
 	ReplaceNode(ctx context.Context, node, with string, wait bool) (api.NodeDetail, error)

@@ -169,7 +169,7 @@ recovery or failover has lost, keep it: "lockstep group salvage --data" reads it
 		Progress: drainProgress,
 		Gone:     []string{"not_found"},
 	})
-	c.Flags().BoolVar(&force, "force", false, "remove it even if it is running and has copies; its groups lose them")
+	c.Flags().BoolVar(&force, "force", false, "remove it even if it is running, and move no copies; its groups lose them")
 	return c
 }
 
@@ -185,6 +185,9 @@ func nodeLost(force *bool) cli.Preview {
 			"Keep its old folder if it has missed a recovery or failover: lockstep group salvage --data FOLDER reads what only it has."
 		for _, group := range n.Partitions {
 			d.Parts = append(d.Parts, "its copy of "+group)
+		}
+		if !*force && len(n.Partitions) > 0 {
+			d.Back += " Copies of groups that heal first move to other nodes, if any fit."
 		}
 		return d
 	}

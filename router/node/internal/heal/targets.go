@@ -150,7 +150,7 @@ func (p *planner) whyUnfit(g *Group, moving *Copy, n *Node, t targets) string {
 		return inOtherSite
 	case g.Primary != "" && !p.hears(g, n.Name):
 		return "the group's primary doesn't hear it"
-	case !n.hasRoomFor(g):
+	case !n.HasRoomFor(g.Bytes):
 		return "its disk lacks room for twice the copy's size"
 	case g.restsFrom(n):
 		return "a move to it was cancelled less than " + settings.Span(restTime) + " ago"
@@ -164,9 +164,10 @@ func (p *planner) whyUnfit(g *Group, moving *Copy, n *Node, t targets) string {
 	return ""
 }
 
-func (n *Node) hasRoomFor(g *Group) bool {
+// HasRoomFor reports whether the node can receive a copy of that size.
+func (n *Node) HasRoomFor(bytes int64) bool {
 	isMeasured := n.DiskBytes > 0
-	return !n.DiskLow && (!isMeasured || n.Room >= roomFactor*g.Bytes)
+	return !n.DiskLow && (!isMeasured || n.Room >= roomFactor*bytes)
 }
 
 func (g *Group) restsFrom(n *Node) bool {

@@ -20,7 +20,6 @@ func (s *Service) describeNodes(cat *catalog.Catalog) *heal.Cluster {
 	for i, described := range s.Placer.NodesForCopies(cat) {
 		row := cat.Nodes[i]
 		heard, answers := s.Monitor.CachedReport(row.ID)
-		r := reportOf(&heard)
 		isStopping := answers && described.Status == policy.Draining
 		c.Nodes = append(c.Nodes, heal.Node{
 			Node:      described,
@@ -28,9 +27,9 @@ func (s *Service) describeNodes(cat *catalog.Catalog) *heal.Cluster {
 			Drained:   row.State != "" || isStopping,
 			Emptied:   row.Evacuate || row.Leaving,
 			Answers:   answers,
-			Misses:    r.Misses,
-			DiskBytes: r.Disk.Total,
-			Room:      r.Disk.Room,
+			Misses:    reportOf(&heard).Misses,
+			DiskBytes: heard.Disk.Total,
+			Room:      heard.Disk.Room,
 			DiskLow:   answers && heard.DiskLow,
 		})
 	}

@@ -8,7 +8,6 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node/internal/subject"
-	"lockstep/router/node/measure"
 	"lockstep/router/node/monitor"
 )
 
@@ -20,8 +19,7 @@ const (
 // report is what a node tells the others.
 type report struct {
 	// Misses has the names of the nodes that it doesn't hear.
-	Misses []string      `json:"misses,omitempty"`
-	Disk   measure.Space `json:"disk,omitzero"`
+	Misses []string `json:"misses,omitempty"`
 	// Only the catalog's leader sets these. A former one may not have noticed yet, so the latest one counts.
 	Shard uint64     `json:"shard,omitempty"`
 	Term  uint64     `json:"term,omitempty"`
@@ -30,7 +28,7 @@ type report struct {
 
 func (s *Service) addToReport(r *monitor.NodeReport) {
 	l := s.currentLead()
-	own := report{Disk: s.Self.Meter.Space(), Shard: l.shard, Term: l.term, Moves: mostUrgent(l.moves)}
+	own := report{Shard: l.shard, Term: l.term, Moves: mostUrgent(l.moves)}
 	for _, row := range s.Catalog.Current().Nodes {
 		if row.ID != s.Self.ID && !s.Monitor.Reachable(row.ID) {
 			own.Misses = append(own.Misses, row.Name)
