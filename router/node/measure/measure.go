@@ -97,6 +97,13 @@ type Space struct {
 	Room  int64 `json:"room"`
 }
 
+// RoomFactor is how many times its size a copy needs on a disk that receives it, because the snapshot is
+// stored until it is loaded.
+const RoomFactor = 2
+
+// HasRoomFor reports whether the disk can receive a copy of that size. One that can't be measured can.
+func (s Space) HasRoomFor(bytes int64) bool { return s.Total == 0 || s.Room >= RoomFactor*bytes }
+
 // Space returns the last reading of the disk. Room is rounded down by up to 3%, so that it seldom changes.
 func (m *Meter) Space() Space {
 	m.Sample()

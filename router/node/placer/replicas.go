@@ -5,7 +5,6 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/internal/heal"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/txlog"
@@ -73,8 +72,7 @@ func (pl *Placer) hasRoom(g *plan.Group, node uint64) bool {
 		size = max(size, r.Groups[g.Name].SizeBytes)
 	}
 	r, _ := pl.Monitor.CachedReport(txlog.NodeID(node))
-	target := heal.Node{DiskBytes: r.Disk.Total, Room: r.Disk.Room, DiskLow: r.DiskLow}
-	return target.HasRoomFor(size)
+	return !r.DiskLow && r.Disk.HasRoomFor(size)
 }
 
 // rankNodes asks the policies to rank the nodes for a group's next replica. It ignores the replica

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/node/measure"
 	"lockstep/router/settings"
 )
 
@@ -22,7 +23,7 @@ func (p *planner) balanceAll(groups []*Group) (steps []Step) {
 	// The move that may begin rests on the real counts. Only the later ones count those before them as done.
 	first := slices.IndexFunc(groups, p.wantsToMove)
 	if first < 0 {
-		return nil
+		return p.restingMoves(groups)
 	}
 	if ready := slices.IndexFunc(groups[first:], p.hasReadyTarget); ready > 0 {
 		g := groups[first+ready]
@@ -157,7 +158,7 @@ func (p *planner) balancingQuestion(g *Group, o *Copy, t targets) *policy.Input 
 		n, shown := &p.Nodes[i], &in.Candidates[i].Node
 		isTarget := g.on(n.Name) == nil
 		if isTarget && n.DiskBytes > 0 {
-			shown.DiskFree = max(n.DiskFree-float64(roomFactor*g.Bytes)/float64(n.DiskBytes), 0)
+			shown.DiskFree = max(n.DiskFree-float64(measure.RoomFactor*g.Bytes)/float64(n.DiskBytes), 0)
 		}
 		if isTarget && shown.Failures.Barred == "" {
 			shown.Failures.Barred = p.whyNoReturn(g, n.Name, deciding, t.leftOnce)

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/node/measure"
 	"lockstep/router/settings"
 )
 
@@ -22,8 +23,6 @@ const (
 	// busyTime is how long a lost copy waits for other moves. Then it ignores the load, and takes the next best node
 	// if the best one still receives a copy.
 	busyTime = 10 * time.Minute
-	// roomFactor allows for the snapshot, which is stored until it is loaded.
-	roomFactor = 2
 	// maxReasons limits the nodes that a refusal lists.
 	maxReasons = 6
 )
@@ -150,7 +149,7 @@ func (p *planner) whyUnfit(g *Group, moving *Copy, n *Node, t targets) string {
 		return inOtherSite
 	case g.Primary != "" && !p.hears(g, n.Name):
 		return "the group's primary doesn't hear it"
-	case !n.HasRoomFor(g.Bytes):
+	case !n.hasRoomFor(g):
 		return "its disk lacks room for twice the copy's size"
 	case g.restsFrom(n):
 		return "a move to it was cancelled less than " + settings.Span(restTime) + " ago"
@@ -164,10 +163,9 @@ func (p *planner) whyUnfit(g *Group, moving *Copy, n *Node, t targets) string {
 	return ""
 }
 
-// HasRoomFor reports whether the node can receive a copy of that size.
-func (n *Node) HasRoomFor(bytes int64) bool {
-	isMeasured := n.DiskBytes > 0
-	return !n.DiskLow && (!isMeasured || n.Room >= roomFactor*bytes)
+func (n *Node) hasRoomFor(g *Group) bool {
+	disk := measure.Space{Total: n.DiskBytes, Room: n.Room}
+	return !n.DiskLow && disk.HasRoomFor(g.Bytes)
 }
 
 func (g *Group) restsFrom(n *Node) bool {

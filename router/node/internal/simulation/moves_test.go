@@ -62,7 +62,6 @@ func (o *operator) watch(goal string, check func() error) {
 }
 
 // isBlockedByRest reports whether a group must avoid a node, because a move to it was cancelled or it has left it twice.
-// A lost copy's move is blocked then. A move that would only even out the nodes isn't listed.
 func (o *operator) isBlockedByRest() bool {
 	var all api.Moves
 	err := o.request(func(ctx context.Context, c *client.Client) error {
@@ -72,24 +71,17 @@ func (o *operator) isBlockedByRest() bool {
 		}
 		return json.Unmarshal(doc, &all)
 	})
-	if err != nil || slices.ContainsFunc(all.Moves, func(m api.Move) bool { return m.Status != api.MoveBlocked }) {
-		return false
-	}
-	if len(all.Moves) > 0 {
-		return !slices.ContainsFunc(all.Moves, func(m api.Move) bool { return !strings.Contains(m.Detail, "was cancelled less than") })
-	}
-	if o.everyStatus(o.hasAllCopies)() != nil {
-		return false
-	}
-	left := map[[2]string]bool{}
-	for _, m := range all.Recent {
-		departure := [2]string{m.Group, m.From}
-		if m.Status == api.MoveCancelled || left[departure] {
-			return true
-		}
-		left[departure] = true
-	}
-	return false
+	return err == nil && len(all.Moves) > 0 && !slices.ContainsFunc(all.Moves, isDueSoon)
+}
+
+// isDueSoon reports whether a move has another obstacle than an hour's rest, or none.
+func isDueSoon(m api.Move) bool {
+	lostCopyRests := m.Status == api.MoveBlocked && strings.Contains(m.Detail, "was cancelled less than")
+	return !lostCopyRests && !isRestingBalance(m)
+}
+
+func isRestingBalance(m api.Move) bool {
+	return m.Cause == api.CauseBalance && m.Status == api.MoveWaiting && strings.HasSuffix(m.Detail, " ago")
 }
 
 func (l *life) isEven(s *api.ClusterStatus) error {
@@ -111,10 +103,12 @@ func (l *life) isEven(s *api.ClusterStatus) error {
 	return nil
 }
 
-// hasNoMoves also makes sure that moves end. Those that wait for an hour don't appear.
+// hasNoMoves also makes sure that moves end. Balancing may rest for an hour.
 func hasNoMoves(s *api.ClusterStatus) error {
-	if len(s.Moves) > 0 {
-		return fmt.Errorf("a copy still moves: %+v", s.Moves[0])
+	for _, m := range s.Moves {
+		if !isRestingBalance(m) {
+			return fmt.Errorf("a copy still moves: %+v", m)
+		}
 	}
 	return nil
 }

@@ -1,0 +1,50 @@
+package heal
+
+import (
+	"slices"
+
+	"lockstep/router/api"
+)
+
+// restingMoves returns the moves that only a group's earlier moves hold back. Without them, uneven nodes
+// would have no explanation.
+func (p *planner) restingMoves(groups []*Group) (steps []Step) {
+	for _, g := range groups {
+		if s, rests := p.restingMove(g); rests {
+			p.take(g, s)
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}
+
+func (p *planner) restingMove(g *Group) (s Step, rests bool) {
+	if !p.avoidsAnyNode(g) {
+		return s, false
+	}
+	withoutPast := *g
+	withoutPast.Moves = nil
+	c, _ := p.bestMove(&withoutPast)
+	if c.to == "" {
+		return s, false
+	}
+	lenient := targets{unsteady: true, anyZone: true, leftOnce: c.gain.Score <= 0}
+	question := p.balancingQuestion(g, g.on(c.from), lenient)
+	target := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Name == c.to })
+	why := question.Candidates[target].Node.Failures.Barred
+	s = Step{Do: Wait, Group: g.Name, From: c.from, To: c.to, Cause: api.CauseBalance, Reason: c.why, Question: question}
+	s.Obstacle.Why = c.to + ": " + why
+	return s, why != ""
+}
+
+// avoidsAnyNode spares most groups a second round of questions.
+func (p *planner) avoidsAnyNode(g *Group) bool {
+	if len(g.Moves) == 0 {
+		return false
+	}
+	deciding := p.Policies.Deciding(p.plainQuestion(g, nil))
+	return slices.ContainsFunc(p.Nodes, func(n Node) bool {
+		isAvoided := g.restsFrom(&n) || p.whyNoReturn(g, n.Name, deciding, false) != ""
+		return isAvoided && g.on(n.Name) == nil
+	})
+}
