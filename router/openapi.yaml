@@ -3176,6 +3176,7 @@ components:
         status: {type: string, enum: [running, next, waiting, blocked, done, cancelled], description: 'A waiting move begins once its cause is gone, and a blocked one needs an operator'}
         detail: {type: string, description: 'Why it waits, is blocked or was cancelled'}
         do: {type: string, description: The remedy for a blocked move}
+        rests: {type: boolean, description: "Balancing waits because of the group's earlier moves, usually for up to an hour"}
         due: {type: string, format: date-time, description: 'When it begins, if it only waits for that time'}
         began: {type: string, format: date-time}
         ended: {type: string, format: date-time}

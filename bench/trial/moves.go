@@ -276,7 +276,8 @@ func (m *movesRun) isHealed(s *client.Status) error {
 func (m *movesRun) isEven(s *client.Status) error {
 	counts := m.copiesByNode(s)
 	share := float64(cluster.DefaultNodes*len(s.Groups)) / float64(len(counts))
-	if float64(slices.Max(counts)) > share+1 || float64(slices.Min(counts)) < share-1 || len(s.Moves) > 0 {
+	isUneven := float64(slices.Max(counts)) > share+1 || float64(slices.Min(counts)) < share-1
+	if isUneven || slices.ContainsFunc(s.Moves, func(m client.Move) bool { return !m.Rests }) {
 		return fmt.Errorf("the nodes have %v copies", counts)
 	}
 	return m.isHealed(s)

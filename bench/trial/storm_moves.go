@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"lockstep/bench/check"
@@ -50,7 +49,7 @@ func (s *storm) checkMoves(ctx context.Context) check.Results {
 		return nil
 	}
 	group := s.features.group
-	isOwn := func(m api.Move) bool { return m.Group == group && !isResting(m) }
+	isOwn := func(m api.Move) bool { return m.Group == group && !m.Rests }
 	isSpare := func(p client.PartitionStatus) bool { return !p.Votes || p.Leaving }
 	var moves api.Moves
 	err := harness.Await(ctx, cluster.Patience, "the moves have ended", func(ctx context.Context) (err error) {
@@ -75,9 +74,4 @@ func (s *storm) checkMoves(ctx context.Context) check.Results {
 		ended[m.Cause+" "+m.Status]++
 	}
 	return check.Results{f.Result("moves_end", "the latest automatic ones: %v", ended)}
-}
-
-// isResting reports whether balancing avoids a move's target for an hour, because of the group's earlier moves.
-func isResting(m api.Move) bool {
-	return m.Cause == api.CauseBalance && m.Status == api.MoveWaiting && strings.HasSuffix(m.Detail, " ago")
 }

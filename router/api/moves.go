@@ -37,6 +37,8 @@ type Move struct {
 	// Detail says why it waits, is blocked or was cancelled. Do is the remedy.
 	Detail string `json:"detail,omitempty"`
 	Do     string `json:"do,omitempty"`
+	// Rests means that balancing waits because of the group's earlier moves, usually for up to an hour.
+	Rests bool `json:"rests,omitempty"`
 	// Due is when it begins, if it only waits for that time.
 	Due   time.Time `json:"due,omitzero"`
 	Began time.Time `json:"began,omitzero"`

@@ -16,6 +16,7 @@ type Move struct {
 	Status string `json:"status"`           // running, next, waiting or blocked
 	Detail string `json:"detail,omitempty"` // why it waits
 	Do     string `json:"do,omitempty"`     // the remedy if it is blocked
+	Rests  bool   `json:"rests,omitempty"`  // balancing waits because of the group's earlier moves
 }
 
 // MovesQuestion says what ExplainMoves supposes.

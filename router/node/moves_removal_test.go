@@ -46,8 +46,12 @@ func testRemovingBesideAFullDisk(t *testing.T) {
 	n1.awaitHealed("n1", "n2", "n5")
 	nodes[4].crash()
 	n1.awaitMove(api.MoveWaiting, "n5 has been silent for less than")
-	n1.must("DELETE", "/v1/nodes/n5", "")
-	n1.staysOn("n1", "n2")
+	n1.must("DELETE", "/v1/nodes/n5?wait=false", "")
+	awaits(t, "the removal waits for room", func() bool {
+		text := n1.must("GET", "/v1/nodes/n5", "")
+		return strings.Contains(text, "free some disk on n4") && strings.Contains(text, "node remove n5 --force")
+	})
+	n1.staysOn("n1", "n2", "n5")
 }
 
 func TestSlowARemovalMovesACopyWithoutAVote(t *testing.T) { simulate(t, testRemovingACopyWithoutAVote) }

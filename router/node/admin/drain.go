@@ -144,7 +144,11 @@ func destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.Group, from, d
 		}
 		return plan.Node{ID: uint64(next.ID), Name: next.Name}, ""
 	}
-	to, refused := c.Place(g.Name, uint64(from.ID))
+	place := c.Place
+	if isBeingRemoved(drained) { // nobody has asked for this move, so it must not fill a disk
+		place = c.PlaceWithRoom
+	}
+	to, refused := place(g.Name, uint64(from.ID))
 	if refused != nil {
 		return to, refused.Detail
 	}

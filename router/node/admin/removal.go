@@ -46,6 +46,10 @@ func hasStayingReplica(cat *catalog.Catalog, node txlog.NodeID) bool {
 // Healing couldn't replace a replica after the removal, because nothing would tell that its group had one more.
 func (adm *Admin) sortReplicas(cat *catalog.Catalog, row catalog.Node) (moved, dropped []string) {
 	c := adm.Placer.RankedCluster(cat, nil)
+	canPlace := func(group string) bool {
+		_, refused := c.Place(group, uint64(row.ID))
+		return refused == nil
+	}
 	dropped = []string{} // the procedure takes no null
 	for _, g := range cat.Groups {
 		p, has := cat.Replica(g.Name, row.ID)
@@ -54,7 +58,7 @@ func (adm *Admin) sortReplicas(cat *catalog.Catalog, row catalog.Node) (moved, d
 		}
 		heals := cat.Version >= catalog.MovesVersion && g.Settings().Moves != settings.MovesManual
 		returnsByItself := p.Kind == catalog.KindWitness || p.Kind == catalog.KindStandby && cat.Passive(row)
-		if heals && !p.Leaving && !returnsByItself && c.CanPlace(g.Name, uint64(row.ID)) {
+		if heals && !p.Leaving && !returnsByItself && canPlace(g.Name) {
 			moved = append(moved, g.Name)
 		} else {
 			dropped = append(dropped, g.Name)

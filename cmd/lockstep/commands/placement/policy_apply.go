@@ -151,7 +151,10 @@ func movesUnder(ctx context.Context, cl *client.Client, doc json.RawMessage) ([]
 	}
 	present, err := command.Decode[api.Moves](cl.Moves(ctx))
 	happensAnyway := func(m api.Move) bool {
-		return slices.ContainsFunc(present.Moves, func(o api.Move) bool { return o.Group == m.Group && o.From == m.From && o.To == m.To })
+		return slices.ContainsFunc(present.Moves, func(o api.Move) bool {
+			isSame := o.Group == m.Group && o.From == m.From && o.To == m.To
+			return isSame && o.Rests == m.Rests // applying a policy ends some rests
+		})
 	}
 	return slices.DeleteFunc(all.Moves, happensAnyway), err
 }

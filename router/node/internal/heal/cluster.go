@@ -27,6 +27,8 @@ type Obstacle struct {
 	Do string
 	// Left is set if only that time has to pass.
 	Left time.Duration
+	// Rests means that balancing avoids the target because of the group's earlier moves.
+	Rests bool
 }
 
 func (o Obstacle) exists() bool { return o.Why != "" }

@@ -33,7 +33,7 @@ func (p *planner) restingMove(g *Group) (s Step, rests bool) {
 	target := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Name == c.to })
 	why := question.Candidates[target].Node.Failures.Barred
 	s = Step{Do: Wait, Group: g.Name, From: c.from, To: c.to, Cause: api.CauseBalance, Reason: c.why, Question: question}
-	s.Obstacle.Why = c.to + ": " + why
+	s.Obstacle = Obstacle{Why: c.to + ": " + why, Rests: true}
 	return s, why != ""
 }
 

@@ -192,7 +192,7 @@ func movesOf(cat *catalog.Catalog, c *heal.Cluster, steps []heal.Step) []api.Mov
 	for i, step := range steps {
 		m := api.Move{
 			Group: step.Group, From: step.From, To: step.To, Cause: step.Cause, Reason: step.Reason,
-			Status: step.Status(), Detail: step.Obstacle.Why, Do: step.Obstacle.Do,
+			Status: step.Status(), Detail: step.Obstacle.Why, Do: step.Obstacle.Do, Rests: step.Obstacle.Rests,
 		}
 		if step.Obstacle.Left > 0 {
 			m.Due = c.Now.Add(step.Obstacle.Left).Round(time.Second)

@@ -77,11 +77,7 @@ func (o *operator) isBlockedByRest() bool {
 // isDueSoon reports whether a move has another obstacle than an hour's rest, or none.
 func isDueSoon(m api.Move) bool {
 	lostCopyRests := m.Status == api.MoveBlocked && strings.Contains(m.Detail, "was cancelled less than")
-	return !lostCopyRests && !isRestingBalance(m)
-}
-
-func isRestingBalance(m api.Move) bool {
-	return m.Cause == api.CauseBalance && m.Status == api.MoveWaiting && strings.HasSuffix(m.Detail, " ago")
+	return !lostCopyRests && !m.Rests
 }
 
 func (l *life) isEven(s *api.ClusterStatus) error {
@@ -106,7 +102,7 @@ func (l *life) isEven(s *api.ClusterStatus) error {
 // hasNoMoves also makes sure that moves end. Balancing may rest for an hour.
 func hasNoMoves(s *api.ClusterStatus) error {
 	for _, m := range s.Moves {
-		if !isRestingBalance(m) {
+		if !m.Rests {
 			return fmt.Errorf("a copy still moves: %+v", m)
 		}
 	}
