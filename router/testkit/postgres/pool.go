@@ -42,12 +42,13 @@ pool_mode = %s
 	}
 	cmd := exec.Command(program, file)
 	cmd.SysProcAttr = attributes(s.as)
-	if err := cmd.Start(); err != nil {
+	ended, err := start(cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have ended
-		_ = cmd.Wait()
+		<-ended
 	})
 	wait.Until(t, "PgBouncer listens", func() (string, bool) {
 		conn, err := net.Dial("tcp", ports.Address(port))

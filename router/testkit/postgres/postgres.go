@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"syscall"
@@ -35,7 +37,7 @@ type Server struct {
 	settings []string
 	as       *syscall.Credential
 	cmd      *exec.Cmd
-	ended    chan struct{}
+	ended    chan error // it only ends by a signal, or says why in its log
 }
 
 // Find returns the folder of PostgreSQL's programs. Debian doesn't have it in PATH.
@@ -91,9 +93,7 @@ func New(ctx context.Context, within string, settings ...string) (s *Server, err
 		err = os.Chown(s.dir, int(s.as.Uid), int(s.as.Gid))
 	}
 	if err == nil {
-		if out, failed := s.command("initdb", "-D", "data", "-U", "postgres", "--auth", "trust", "--no-locale", "--no-sync", "-E", "UTF8").CombinedOutput(); failed != nil {
-			err = fmt.Errorf("initdb in %s: %w: %s", s.dir, failed, out)
-		}
+		err = s.initialize()
 	}
 	if err == nil {
 		err = s.Start(ctx)
@@ -102,6 +102,36 @@ func New(ctx context.Context, within string, settings ...string) (s *Server, err
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
+}
+
+func (s *Server) initialize() error {
+	cmd := s.command("initdb", "-D", "data", "-U", "postgres", "--auth", "trust", "--no-locale", "--no-sync", "-E", "UTF8")
+	var said bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &said, &said
+	ended, err := start(cmd)
+	if err == nil {
+		err = <-ended
+	}
+	if err != nil {
+		return fmt.Errorf("initdb in %s: %w: %s", s.dir, err, &said)
+	}
+	return nil
+}
+
+// start starts a program, and returns a channel that has its result and is then closed. The kernel ends the
+// program with the thread that has started it. So that thread must do nothing else, or Go might end it.
+func start(cmd *exec.Cmd) (chan error, error) {
+	started, ended := make(chan error), make(chan error, 1)
+	go func() {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		defer close(ended)
+		err := cmd.Start()
+		if started <- err; err == nil {
+			ended <- cmd.Wait()
+		}
+	}()
+	return ended, <-started
 }
 
 func (s *Server) command(program string, args ...string) *exec.Cmd {
@@ -158,17 +188,13 @@ func (s *Server) launch() error {
 	for _, setting := range s.settings {
 		args = append(args, "-c", setting)
 	}
-	cmd, ended := s.command("postgres", args...), make(chan struct{})
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		return err
+	s.cmd = s.command("postgres", args...)
+	s.cmd.Stdout, s.cmd.Stderr = log, log
+	s.ended, err = start(s.cmd)
+	if err != nil {
+		<-s.ended
 	}
-	s.cmd, s.ended = cmd, ended
-	go func() {
-		_ = cmd.Wait() // it only ends by a signal, or says why in its log
-		close(ended)
-	}()
-	return nil
+	return err
 }
 
 // Kill ends all processes of the server at once, without a checkpoint.
