@@ -24,7 +24,7 @@ type Profile struct {
 }
 
 // LAN is for nodes with round trips well under 5 ms. A leader whose process ends is replaced in
-// about 30 ms (fast_election.go), a silent one in 100 to 200 ms, or up to 600 ms if it was late
+// about 30 ms (fast_election.go), a silent one in 100 to 200 ms, or up to 600 ms if its node was late
 // before (election_grace.go).
 func LAN() Profile {
 	// A node that waits for its disk or for a processor is sometimes silent for 50 ms. A shorter

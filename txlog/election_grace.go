@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// graceWindow is how long, at least, a late replica is remembered.
+	// graceWindow is how long, at least, a late node is remembered.
 	graceWindow = 30 * time.Second
-	// graceFactor: a replica may be silent for this many times its longest recent silence.
+	// graceFactor: a replica may be silent for this many times the longest recent silence on its node.
 	graceFactor = 2
 	// maxGrace limits that. A replica that was silent for longer was not late but away. Between
 	// distant nodes the library's own timeout is longer.
@@ -19,20 +19,24 @@ const (
 	graceChecks = 4
 )
 
-// electionGrace prevents elections while a leader is only late (txlog/RAFT.md). A replica that was
-// silent for a while and came back gets more time when it is silent again. For that time the library
-// is given an empty heartbeat in its name. A replica that was never late gets no extra time. Nor does
-// one that stepped down or whose process ended.
+// electionGrace prevents elections while a leader is only late (txlog/RAFT.md). If a replica was
+// silent for a while and came back, all replicas on its node get more time. For that time the library
+// is given an empty heartbeat in their names. A node that was never late gets no extra time. Nor does
+// a replica that stepped down or whose process ended.
+//
+// A node is late as a whole. If each replica had to be late once itself, a busy cluster would have
+// an election after many a promotion or handover.
 //
 // No election depends on a replica without a vote, and its link is silent on purpose (gather.go).
 // Signs to or from it would only wake both nodes.
 type electionGrace struct {
 	election time.Duration
 	exempt   func(*raftpb.Message) bool // reports whether it is to or from a replica without a vote
-	noted    chan struct{}              // signals that a replica was late; capacity 1
+	noted    chan struct{}              // signals that a replica may need signs; capacity 1
 
 	mu     sync.Mutex
 	groups map[uint64]*groupSigns
+	nodes  map[NodeID]*lateness
 }
 
 // groupSigns has the last signs of life that the replica of a group received from the others.
@@ -46,17 +50,24 @@ type sign struct {
 	leads bool
 	at    time.Time // when it came; zero: none in the present term
 	ended time.Time // when its process ended
+	node  *lateness
+}
 
+// lateness is how late the replicas of one node have been.
+type lateness struct {
 	silence, past time.Duration // longest silence that ended, since begun and in the window before
 	begun         time.Time
 }
 
 func newElectionGrace(election time.Duration, exempt func(*raftpb.Message) bool) *electionGrace {
-	return &electionGrace{election: election, exempt: exempt, noted: make(chan struct{}, 1), groups: map[uint64]*groupSigns{}}
+	return &electionGrace{
+		election: election, exempt: exempt, noted: make(chan struct{}, 1),
+		groups: map[uint64]*groupSigns{}, nodes: map[NodeID]*lateness{},
+	}
 }
 
-// hear notes the signs of life in received messages.
-func (l *electionGrace) hear(messages []raftpb.Message, now time.Time) {
+// hear notes the signs of life in the messages from a node.
+func (l *electionGrace) hear(from NodeID, messages []raftpb.Message, now time.Time) {
 	for i := range messages {
 		m := &messages[i]
 		if l.exempt(m) { // without l.mu, because the host holds its own lock when it takes that
@@ -64,9 +75,9 @@ func (l *electionGrace) hear(messages []raftpb.Message, now time.Time) {
 		}
 		switch m.Type {
 		case raftpb.Heartbeat, raftpb.Replicate:
-			l.note(m, true, now)
+			l.note(from, m, true, now)
 		case raftpb.HeartbeatResp, raftpb.ReplicateResp:
-			l.note(m, false, now)
+			l.note(from, m, false, now)
 		case raftpb.RequestPreVote, raftpb.RequestVote:
 			l.endGrace(m) // it no longer leads or follows
 		}
@@ -82,7 +93,7 @@ func (l *electionGrace) endGrace(m *raftpb.Message) {
 	}
 }
 
-func (l *electionGrace) note(m *raftpb.Message, leads bool, now time.Time) {
+func (l *electionGrace) note(from NodeID, m *raftpb.Message, leads bool, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	h := l.groups[m.ShardID]
@@ -101,8 +112,9 @@ func (l *electionGrace) note(m *raftpb.Message, leads bool, now time.Time) {
 	h.term, h.self = m.Term, m.To
 	s := h.others[m.From]
 	if s == nil {
-		s = &sign{}
+		s = &sign{node: l.latenessOf(from)}
 		h.others[m.From] = s
+		l.wakeSender() // the node may be late already
 	}
 	if now.Sub(s.ended) < maxGrace {
 		return // sent before its process ended
@@ -111,8 +123,20 @@ func (l *electionGrace) note(m *raftpb.Message, leads bool, now time.Time) {
 	if s.leads, s.at = leads, now; silence <= l.election/2 || silence > maxGrace {
 		return
 	}
-	s.rollWindow(now)
-	s.silence = max(s.silence, silence)
+	s.node.rollWindow(now)
+	s.node.silence = max(s.node.silence, silence)
+	l.wakeSender()
+}
+
+// latenessOf returns a node's record. The caller holds l.mu.
+func (l *electionGrace) latenessOf(node NodeID) *lateness {
+	if l.nodes[node] == nil {
+		l.nodes[node] = &lateness{}
+	}
+	return l.nodes[node]
+}
+
+func (l *electionGrace) wakeSender() {
 	select {
 	case l.noted <- struct{}{}:
 	default:
@@ -120,7 +144,7 @@ func (l *electionGrace) note(m *raftpb.Message, leads bool, now time.Time) {
 }
 
 // rollWindow begins a new window if the current one is over.
-func (s *sign) rollWindow(now time.Time) {
+func (s *lateness) rollWindow(now time.Time) {
 	if now.Sub(s.begun) > 2*graceWindow {
 		s.silence = 0
 	}
@@ -130,14 +154,14 @@ func (s *sign) rollWindow(now time.Time) {
 }
 
 // signs returns a sign of life for each replica that has been silent for a while and still has
-// extra time. patient is false if no replica was late recently.
+// extra time. patient is false if no node was late recently.
 func (l *electionGrace) signs(now time.Time) (signs []raftpb.Message, patient bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for shard, h := range l.groups {
 		for replica, s := range h.others {
-			s.rollWindow(now)
-			may := min(graceFactor*max(s.silence, s.past), maxGrace)
+			s.node.rollWindow(now)
+			may := min(graceFactor*max(s.node.silence, s.node.past), maxGrace)
 			patient = patient || may > 0
 			if silence := now.Sub(s.at); silence < l.election/graceChecks || silence > may-l.election {
 				continue
@@ -172,7 +196,7 @@ func (l *electionGrace) forget(shard uint64) {
 	delete(l.groups, shard)
 }
 
-// sendSigns gives the library signs of life while any replica is late.
+// sendSigns gives the library signs of life while any node is late.
 func (t *transport) sendSigns() {
 	defer t.serving.Done()
 	ticker := time.NewTicker(t.grace.election / graceChecks)

@@ -16,7 +16,7 @@ func TestLateReplicasGetMoreTime(t *testing.T) {
 	now := time.Unix(1000, 0)
 	l := newElectionGrace(election, allVote)
 	hear := func(term uint64) {
-		l.hear([]raftpb.Message{{Type: raftpb.Heartbeat, ShardID: group, From: leader, To: self, Term: term}}, now)
+		l.hear(leader, []raftpb.Message{{Type: raftpb.Heartbeat, ShardID: group, From: leader, To: self, Term: term}}, now)
 	}
 	after := func(silence, until time.Duration, why string) {
 		t.Helper()
@@ -49,7 +49,7 @@ func TestLateReplicasGetMoreTime(t *testing.T) {
 			t.Errorf("%s, but there are signs of life: %v", why, signs)
 		}
 	}
-	l.hear([]raftpb.Message{{Type: raftpb.RequestPreVote, ShardID: group, From: leader, To: self, Term: term + 1}}, now)
+	l.hear(leader, []raftpb.Message{{Type: raftpb.RequestPreVote, ShardID: group, From: leader, To: self, Term: term + 1}}, now)
 	silent("the leader has stepped down")
 	hear(term)
 	l.processEnded(func(shard, replica uint64) bool { return shard == group && replica == leader }, now)
@@ -57,11 +57,11 @@ func TestLateReplicasGetMoreTime(t *testing.T) {
 	silent("its process has ended, though there was more to read of it")
 	now = now.Add(time.Second)
 	hear(term)
-	l.hear([]raftpb.Message{{Type: raftpb.ReplicateResp, ShardID: group, From: 3, To: self, Term: term + 1}}, now)
+	l.hear(3, []raftpb.Message{{Type: raftpb.ReplicateResp, ShardID: group, From: 3, To: self, Term: term + 1}}, now)
 	hear(term)
 	silent("there is a new term, and who gives signs of life in it was never late")
 	now = now.Add(150 * time.Millisecond)
-	l.hear([]raftpb.Message{{Type: raftpb.HeartbeatResp, ShardID: group, From: 3, To: self, Term: term + 1}}, now)
+	l.hear(3, []raftpb.Message{{Type: raftpb.HeartbeatResp, ShardID: group, From: 3, To: self, Term: term + 1}}, now)
 	signs, patient := l.signs(now.Add(50 * time.Millisecond))
 	if len(signs) != 1 || signs[0].Type != raftpb.HeartbeatResp || signs[0].From != 3 || signs[0].Term != term+1 || !patient {
 		t.Errorf("a follower was late, and the signs are %v", signs)
@@ -71,6 +71,25 @@ func TestLateReplicasGetMoreTime(t *testing.T) {
 	}
 	if l.forget(group); len(l.groups) != 0 {
 		t.Error("a forgotten group still has signs")
+	}
+}
+
+// A new voter or a new leader has no past of its own.
+func TestAReplicaSharesTheLatenessOfItsNode(t *testing.T) {
+	const late, punctual NodeID = 1, 2
+	now, l := time.Unix(1000, 0), newElectionGrace(100*time.Millisecond, allVote)
+	hear := func(node NodeID, group uint64) {
+		l.hear(node, []raftpb.Message{{Type: raftpb.HeartbeatResp, ShardID: group, From: uint64(node), To: 3, Term: 1}}, now)
+	}
+	hear(late, 1)
+	now = now.Add(200 * time.Millisecond)
+	hear(late, 1)
+	l.forget(1)
+	hear(late, 2)
+	hear(punctual, 2)
+	signs, _ := l.signs(now.Add(250 * time.Millisecond))
+	if len(signs) != 1 || signs[0].ShardID != 2 || signs[0].From != uint64(late) {
+		t.Errorf("the signs are %v, want one for the late node's replica of group 2", signs)
 	}
 }
 
@@ -93,8 +112,8 @@ func TestOnlyVotersAndWitnessesGetSignsOfLife(t *testing.T) {
 			{Type: raftpb.Heartbeat, ShardID: 1, From: 1, To: replica},
 		} {
 			now, l := time.Unix(1000, 0), newElectionGrace(100*time.Millisecond, hostOf(m.To).withoutVote)
-			l.hear([]raftpb.Message{m}, now)
-			l.hear([]raftpb.Message{m}, now.Add(200*time.Millisecond))
+			l.hear(NodeID(m.From), []raftpb.Message{m}, now)
+			l.hear(NodeID(m.From), []raftpb.Message{m}, now.Add(200*time.Millisecond))
 			if signs, patient := l.signs(now.Add(250 * time.Millisecond)); (len(signs) > 0) != want || patient != want {
 				t.Errorf("%v from %d to %d: %d signs, patient is %t, want %t", m.Type, m.From, m.To, len(signs), patient, want)
 			}

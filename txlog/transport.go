@@ -160,7 +160,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 			return
 		}
 		batch.SourceAddress = source
-		t.grace.hear(batch.Requests, time.Now())
+		t.grace.hear(NodeID(from), batch.Requests, time.Now())
 		t.wakeForReads(NodeID(from), batch.Requests)
 		batch.Requests = t.withheld.dropRefusals(batch.Requests, t.retain)
 		if len(batch.Requests) > 0 && !t.deliver(batch) {

@@ -41,36 +41,6 @@ func (c *Cluster) On(group string, nodes []string) ([]Node, *Refusal) {
 
 // Place chooses a new node for the group's replica on the node from.
 func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
-	return c.place(group, from, func(*Group, *Node) bool { return true })
-}
-
-// PlaceWithRoom is like Place, but passes over the nodes whose disks lack room.
-func (c *Cluster) PlaceWithRoom(group string, from uint64) (Node, *Refusal) {
-	best, r := c.Place(group, from)
-	if r != nil || c.HasRoom == nil {
-		return best, r
-	}
-	n, r := c.place(group, from, c.hasRoom)
-	if r != nil {
-		const full = "no node that may have the copy of group %s has room for twice its size: add a node, or free some disk on %s"
-		return n, refuse(TooFewNodes, full, group, best.Name)
-	}
-	return n, nil
-}
-
-// hasRoom also counts the replicas that are still arriving on the node.
-func (c *Cluster) hasRoom(g *Group, n *Node) bool {
-	arriving := []*Group{g}
-	for i := range c.Groups {
-		other := &c.Groups[i]
-		if o := other.on(n.ID); o != nil && !o.Leaving && other.onOrAway(o.Replaces) != nil {
-			arriving = append(arriving, other)
-		}
-	}
-	return c.HasRoom(n.ID, arriving)
-}
-
-func (c *Cluster) place(group string, from uint64, accepts func(*Group, *Node) bool) (Node, *Refusal) {
 	g, r := c.group(group)
 	if r != nil {
 		return Node{}, r
@@ -79,7 +49,7 @@ func (c *Cluster) place(group string, from uint64, accepts func(*Group, *Node) b
 	if old, at := g.on(from), c.byID(from); old != nil && old.Standby && at.Passive {
 		fits = func(n *Node) bool { return n.Site == at.Site }
 	}
-	n, refused := c.best(g, from, func(n *Node) bool { return fits(n) && accepts(g, n) })
+	n, refused := c.best(g, from, fits)
 	if n == nil {
 		return Node{}, refuse(TooFewNodes, "no other node may have the copy of group %s that is on node %s: add a node, or remove the copy (lockstep partition remove %s %s)%s", group, c.byID(from).Name, group, c.byID(from).Name, refused)
 	}

@@ -54,8 +54,6 @@ type Cluster struct {
 	// Rank ranks the nodes for a group's next replica, which replaces the one on the node from (0
 	// for none). If Rank is nil, all nodes rank equally.
 	Rank func(g *Group, from uint64) Ranking
-	// HasRoom reports whether a node's disk can receive replicas of these groups. If HasRoom is nil, all can.
-	HasRoom func(node uint64, groups []*Group) bool
 }
 
 // Ranking is the policies' rating of the nodes for a group's next replica.
