@@ -47,11 +47,67 @@ func testRemovingBesideAFullDisk(t *testing.T) {
 	nodes[4].crash()
 	n1.awaitMove(api.MoveWaiting, "n5 has been silent for less than")
 	n1.must("DELETE", "/v1/nodes/n5?wait=false", "")
-	awaits(t, "the removal waits for room", func() bool {
-		text := n1.must("GET", "/v1/nodes/n5", "")
-		return strings.Contains(text, "free some disk on n4") && strings.Contains(text, "node remove n5 --force")
-	})
+	n1.awaitWaitingRemoval("n5", "n4: its disk lacks room")
 	n1.staysOn("n1", "n2", "n5")
+}
+
+func (m *member) awaitWaitingRemoval(name, reason string) {
+	m.t.Helper()
+	awaits(m.t, "the removal waits: "+reason, func() bool {
+		text := m.must("GET", "/v1/nodes/"+name, "")
+		return strings.Contains(text, reason) && strings.Contains(text, "node remove "+name+" --force")
+	})
+}
+
+func TestSlowARemovalWaitsWhileMovesArePaused(t *testing.T) { simulate(t, testRemovingDuringAPause) }
+
+func testRemovingDuringAPause(t *testing.T) {
+	nodes := cluster(t, 4, 3)
+	n1 := nodes[0]
+	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "heal", "heal_after": "1h"}`)
+	n1.must("PUT", "/v1/moves/pause", `{"paused": true}`)
+	nodes[2].crash()
+	n1.awaitMove(api.MoveWaiting, "moves are paused")
+	n1.must("DELETE", "/v1/nodes/n3?wait=false", "")
+	n1.awaitWaitingRemoval("n3", "lockstep partition moves --resume")
+	n1.staysOn("n1", "n2", "n3")
+	n1.must("PUT", "/v1/moves/pause", `{"paused": false}`)
+	n1.awaitHealed("n1", "n2", "n4")
+}
+
+func TestSlowARemovalWaitsInAPausedRestore(t *testing.T) { simulate(t, testRemovingInAPausedRestore) }
+
+func testRemovingInAPausedRestore(t *testing.T) {
+	nodes := cluster(t, 4, 0)
+	n1 := nodes[0]
+	n1.restoreEmptyBackup()
+	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
+	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "heal"}`)
+	nodes[2].crash()
+	n1.awaitMove(api.MoveWaiting, "the restored cluster is paused")
+	n1.must("DELETE", "/v1/nodes/n3?wait=false", "")
+	n1.awaitWaitingRemoval("n3", "lockstep cluster resume")
+	n1.staysOn("n1", "n2", "n3")
+	n1.must("POST", "/v1/cluster/resume", "")
+	n1.awaitHealed("n1", "n2", "n4")
+}
+
+func TestSlowARemovalKeepsTheZonesOfAGroupThatHeals(t *testing.T) {
+	simulate(t, testRemovingTheLastNodeOfAZone)
+}
+
+func testRemovingTheLastNodeOfAZone(t *testing.T) {
+	zones := map[string]string{"n1": "a", "n2": "b", "n3": "c", "n4": "a"}
+	nodes := cluster(t, 4, 3, func(cfg *node.Config) { cfg.Labels = map[string]string{"zone": zones[cfg.Name]} })
+	n1 := nodes[0]
+	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "heal", "heal_after": "1h"}`)
+	nodes[2].crash()
+	n1.awaitMove(api.MoveWaiting, "n3 has been silent for less than")
+	n1.must("DELETE", "/v1/nodes/n3?wait=false", "")
+	n1.awaitWaitingRemoval("n3", "would span fewer zones")
+	n1.staysOn("n1", "n2", "n3")
+	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3"}`)
+	n1.awaitHealed("n1", "n2", "n4")
 }
 
 func TestSlowARemovalMovesACopyWithoutAVote(t *testing.T) { simulate(t, testRemovingACopyWithoutAVote) }

@@ -156,7 +156,7 @@ func (n *Node) wire() (err error) {
 		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Placer: n.placer,
 		Fenced: n.sites.Fenced,
 	})
-	n.placer.Moves = n.mover
+	n.placer.Moves, n.admin.Moves = n.mover, n.mover
 	n.guard.Replicas, n.guard.Monitor, n.guard.Remote, n.guard.Reconciler = n.replicas, n.monitor, n.remote, n.reconciler
 	return nil
 }

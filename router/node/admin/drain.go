@@ -107,7 +107,7 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 		return adm.redirectMove(ctx, sys, cat, g, old)
 	}
 	c := adm.Placer.RankedCluster(cat, nil)
-	to, reason := destination(cat, c, g, row, row)
+	to, reason := adm.destination(cat, c, g, row, row)
 	if reason != "" {
 		return reason, nil
 	}
@@ -132,7 +132,7 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 }
 
 // destination returns the drained node's successor, or else the best node for the replica on the node from.
-func destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.Group, from, drained catalog.Node) (to plan.Node, reason string) {
+func (adm *Admin) destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.Group, from, drained catalog.Node) (to plan.Node, reason string) {
 	there, hasReplica := cat.Replica(g.Name, drained.Successor)
 	isSuccessorTaken := hasReplica && !there.Leaving
 	// The operator may have added that replica in the place of this one. After an automatic move, the group would shrink.
@@ -144,11 +144,12 @@ func destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.Group, from, d
 		}
 		return plan.Node{ID: uint64(next.ID), Name: next.Name}, ""
 	}
-	place := c.Place
-	if isBeingRemoved(drained) { // nobody has asked for this move, so it must not fill a disk
-		place = c.PlaceWithRoom
+	if isBeingRemoved(drained) && adm.Moves != nil { // nobody has asked for this move, so it must not make things worse
+		name, reason := adm.Moves.Destination(cat, g.Name, from.Name)
+		next, _ := cat.NodeNamed(name)
+		return plan.Node{ID: uint64(next.ID), Name: next.Name}, reason
 	}
-	to, refused := place(g.Name, uint64(from.ID))
+	to, refused := c.Place(g.Name, uint64(from.ID))
 	if refused != nil {
 		return to, refused.Detail
 	}

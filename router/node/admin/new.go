@@ -33,6 +33,14 @@ type Deps struct {
 	Monitor    Monitor
 	Placer     Placer
 	Supervisor Supervisor
+	// Moves is set once the part above exists. Without it, a removal chooses nodes as a drain does.
+	Moves Moves
+}
+
+// Moves is implemented by the service that moves copies.
+type Moves interface {
+	// Destination returns the node to which a removal moves a group's copy, or else why the copy has to wait.
+	Destination(cat *catalog.Catalog, group, from string) (to, reason string)
 }
 
 // Catalog is implemented by catalog.Store.

@@ -35,7 +35,7 @@ func (adm *Admin) redirectMove(ctx context.Context, sys *replica.Replica, cat *c
 	drained, _ := cat.Node(added.Node)
 	c := adm.Placer.RankedCluster(cat, nil)
 	supposeCancelled(c, added)
-	to, reason := destination(cat, c, g, source, drained)
+	to, reason := adm.destination(cat, c, g, source, drained)
 	if reason == "" {
 		if refused := c.Move(g.Name, source.Name, to.Name); refused != nil {
 			reason = refused.Detail

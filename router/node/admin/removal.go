@@ -27,7 +27,7 @@ func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool)
 			return nil, err
 		}
 		if !force {
-			if moved, dropped := adm.sortReplicas(cat, row); len(moved) > 0 {
+			if moved, dropped := adm.movedAndDropped(cat, row); len(moved) > 0 {
 				return catalog.Call("move_and_remove_node", map[string]any{"id": row.ID.String(), "dropped": dropped}), nil
 			}
 		}
@@ -42,9 +42,9 @@ func hasStayingReplica(cat *catalog.Catalog, node txlog.NodeID) bool {
 	return slices.ContainsFunc(cat.AllReplicas, func(p catalog.Replica) bool { return p.Node == node && !p.Leaving })
 }
 
-// sortReplicas returns the groups whose replicas move before a node is removed, and the groups that lose theirs.
+// movedAndDropped returns the groups whose replicas move before a node is removed, and the groups that lose theirs.
 // Healing couldn't replace a replica after the removal, because nothing would tell that its group had one more.
-func (adm *Admin) sortReplicas(cat *catalog.Catalog, row catalog.Node) (moved, dropped []string) {
+func (adm *Admin) movedAndDropped(cat *catalog.Catalog, row catalog.Node) (moved, dropped []string) {
 	c := adm.Placer.RankedCluster(cat, nil)
 	canPlace := func(group string) bool {
 		_, refused := c.Place(group, uint64(row.ID))

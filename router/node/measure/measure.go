@@ -101,7 +101,7 @@ type Space struct {
 // stored until it is loaded.
 const RoomFactor = 2
 
-// HasRoomFor reports whether the disk can receive a copy of that size. One that can't be measured can.
+// HasRoomFor reports whether the disk can receive a copy of that size. It is true if the disk can't be measured.
 func (s Space) HasRoomFor(bytes int64) bool { return s.Total == 0 || s.Room >= RoomFactor*bytes }
 
 // Space returns the last reading of the disk. Room is rounded down by up to 3%, so that it seldom changes.

@@ -60,27 +60,7 @@ func (pl *Placer) catalogReplicas(cat *catalog.Catalog) []plan.Replica {
 func (pl *Placer) RankedCluster(cat *catalog.Catalog, labels map[string]string) *plan.Cluster {
 	c := pl.Cluster(cat)
 	c.Rank = func(g *plan.Group, from uint64) plan.Ranking { return pl.rankNodes(cat, c, g, from, labels) }
-	c.HasRoom = pl.hasRoom
 	return c
-}
-
-// hasRoom applies the rule of automatic moves to a node's disk.
-func (pl *Placer) hasRoom(node uint64, groups []*plan.Group) bool {
-	var bytes int64
-	for _, g := range groups {
-		bytes += pl.sizeOf(g)
-	}
-	r, _ := pl.Monitor.CachedReport(txlog.NodeID(node))
-	return !r.DiskLow && r.Disk.HasRoomFor(bytes)
-}
-
-// sizeOf returns the size of a group's largest replica.
-func (pl *Placer) sizeOf(g *plan.Group) (bytes int64) {
-	for _, o := range g.Replicas {
-		r, _ := pl.Monitor.CachedReport(txlog.NodeID(o.Node))
-		bytes = max(bytes, r.Groups[g.Name].SizeBytes)
-	}
-	return bytes
 }
 
 // rankNodes asks the policies to rank the nodes for a group's next replica. It ignores the replica

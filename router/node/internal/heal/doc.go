@@ -2,6 +2,7 @@
 //
 // [Next] is a pure function of a [Cluster]. A [Watch] adds how long things have been as they are. Package mover
 // calls both on the catalog's leader, so one node sees all moves. The policies for the task copy choose the nodes.
+// [Destination] applies the same rules to the copies of a node that is being removed.
 //
 // # Invariants
 //

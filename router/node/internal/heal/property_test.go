@@ -30,6 +30,8 @@ type history struct {
 	// changed is when each node last began or ceased to answer, or a new leader began to watch.
 	changed map[string]time.Time
 	begun   []begunMove
+	// removals counts the answers of Destination, by their status.
+	removals map[string]int
 }
 
 type begunMove struct {
@@ -39,10 +41,10 @@ type begunMove struct {
 
 func TestTheInvariantsHoldAndMovesEnd(t *testing.T) {
 	compiler := newCompiler(t)
-	moves := map[string]int{}
+	moves, removals := map[string]int{}, map[string]int{}
 	for seed := range *seeds {
 		h := &history{world: newWorld(t, compiler), t: t, random: rand.New(rand.NewPCG(uint64(seed), 0)), changed: map[string]time.Time{}}
-		h.onBegin = h.checkBeginning
+		h.onBegin, h.removals = h.checkBeginning, removals
 		h.live()
 		if t.Failed() {
 			t.Fatalf("seed %d, after these moves:\n%v", seed, h.begun)
@@ -51,8 +53,8 @@ func TestTheInvariantsHoldAndMovesEnd(t *testing.T) {
 			moves[m.Cause]++
 		}
 	}
-	if min(moves[api.CauseHeal], moves[api.CauseBalance]) < *seeds {
-		t.Errorf("the histories prove little: %v", moves)
+	if min(moves[api.CauseHeal], moves[api.CauseBalance], removals[api.MoveNext], removals[api.MoveBlocked]) < *seeds {
+		t.Errorf("the histories prove little: %v, and the removals %v", moves, removals)
 	}
 }
 
@@ -80,6 +82,7 @@ func (h *history) live() {
 	for range 30 {
 		h.disturb(zones)
 		h.pass(time.Duration(h.random.IntN(15*60))*time.Second, 30*time.Second)
+		h.checkRemovals(drawn)
 	}
 	h.checkHealing(drawn)
 	h.calmDown()
@@ -186,14 +189,12 @@ func (h *history) checkBeginning(s Step) {
 	isHeal := s.Cause == api.CauseHeal
 	keepsZones := g.Mode == settings.MovesHeal || !isHeal && s.From != "n2" // a require may drive copies from n2
 	for rule, isBroken := range map[string]bool{
-		"only the modes that ask for it": g.Mode == settings.MovesManual || g.Mode == settings.MovesHeal && !isHeal,
-		"2: a majority":                  2*working <= len(g.Copies),
-		"3: silent for heal_after":       isHeal && (from.Answers || h.Now.Sub(h.changed[s.From]) < g.HealAfter),
-		"4: no split":                    silent > 1 && 3*silent > len(h.Nodes),
-		"5: one move in a group":         len(g.Copies) != 3,
-		"5: one move to a target": slices.ContainsFunc(h.Groups, func(o Group) bool {
-			return o.hasMajority() && o.on(s.To) != nil && o.isArriving(o.on(s.To)) && !o.isStuck(o.on(s.To))
-		}),
+		"only the modes that ask for it":     g.Mode == settings.MovesManual || g.Mode == settings.MovesHeal && !isHeal,
+		"2: a majority":                      2*working <= len(g.Copies),
+		"3: silent for heal_after":           isHeal && (from.Answers || h.Now.Sub(h.changed[s.From]) < g.HealAfter),
+		"4: no split":                        silent > 1 && 3*silent > len(h.Nodes),
+		"5: one move in a group":             len(g.Copies) != 3,
+		"5: one move to a target":            h.receives(s.To),
 		"6: a steady target with room":       !to.Answers || to.DiskLow || h.Now.Sub(h.changed[s.To]) < time.Minute || g.on(s.To) != nil,
 		"7: no fewer zones":                  keepsZones && h.zones(g, s.From, s.To) < h.zones(g, s.From, s.From),
 		"9: no pause, and no drained node":   h.Halt.exists() || from.Drained || to.Drained,
@@ -206,6 +207,13 @@ func (h *history) checkBeginning(s Step) {
 		}
 	}
 	h.begun = append(h.begun, begunMove{s, h.Now})
+}
+
+func (h *history) receives(node string) bool {
+	return slices.ContainsFunc(h.Groups, func(g Group) bool {
+		o := g.on(node)
+		return g.hasMajority() && o != nil && g.isArriving(o) && !g.isStuck(o)
+	})
 }
 
 // zones counts those of a group if the copy on one node were on another.

@@ -2,7 +2,9 @@ package heal
 
 import (
 	"slices"
+	"time"
 
+	"lockstep/policy"
 	"lockstep/router/api"
 )
 
@@ -34,7 +36,38 @@ func (p *planner) restingMove(g *Group) (s Step, rests bool) {
 	why := question.Candidates[target].Node.Failures.Barred
 	s = Step{Do: Wait, Group: g.Name, From: c.from, To: c.to, Cause: api.CauseBalance, Reason: c.why, Question: question}
 	s.Obstacle = Obstacle{Why: c.to + ": " + why, Rests: true}
+	if p.Halt.exists() {
+		s.Obstacle.Why += "; " + p.Halt.Why
+	} else {
+		s.Obstacle.Left = p.restLeft(g, &p.Nodes[target], p.Policies.Deciding(question), lenient.leftOnce)
+	}
 	return s, why != ""
+}
+
+// restLeft returns how long a group's earlier moves still keep it from a node. That ends when one of them is old enough.
+func (p *planner) restLeft(g *Group, n *Node, deciding *policy.Policy, leftOnce bool) time.Duration {
+	var waits []time.Duration
+	for _, r := range g.Moves {
+		waits = append(waits, restTime-r.Age, returnTime(deciding)-r.Age)
+	}
+	slices.Sort(waits)
+	for _, wait := range waits {
+		later := g.after(wait)
+		if wait > 0 && !later.restsFrom(n) && p.whyNoReturn(later, n.Name, deciding, leftOnce) == "" {
+			return wait
+		}
+	}
+	return 0
+}
+
+// after returns the group with all its moves that much older.
+func (g *Group) after(d time.Duration) *Group {
+	later := *g
+	later.Moves = slices.Clone(g.Moves)
+	for i := range later.Moves {
+		later.Moves[i].Age += d
+	}
+	return &later
 }
 
 // avoidsAnyNode spares most groups a second round of questions.

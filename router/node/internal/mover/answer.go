@@ -160,6 +160,19 @@ func (s *Service) CopyInput(q *policy.Question) (in *policy.Input, note string) 
 	return heal.Question(c, steps, q.Group), note
 }
 
+// Destination implements admin.Moves.
+func (s *Service) Destination(cat *catalog.Catalog, group, from string) (to, reason string) {
+	step := heal.Destination(s.watched(cat), group, from)
+	if step.Do == heal.Begin {
+		return step.To, ""
+	}
+	reason = fmt.Sprintf("the copy of group %s waits, because %s", group, step.Obstacle.Why)
+	if step.Obstacle.Do != "" {
+		reason += ": " + step.Obstacle.Do
+	}
+	return "", reason
+}
+
 // Pause implements moveroutes.Mover.
 func (s *Service) Pause(ctx context.Context, paused bool) error {
 	if err := s.Catalog.CatchUp(ctx); err != nil {
