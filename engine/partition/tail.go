@@ -52,13 +52,18 @@ func (t *tail) due(now time.Time) bool {
 	return since != 0 && (t.took.Load() >= int64(tailTime) || now.Sub(time.Unix(0, since)) >= tailAge)
 }
 
-// FlushWhenDue starts a flush, without waiting for it, if executing the tail again would
-// take too long.
-func (p *Partition) FlushWhenDue() {
+// IsFlushDue reports whether the tail is too old, or executing it again would take too long.
+func (p *Partition) IsFlushDue() bool {
 	if !p.open.Load() {
-		return
+		return false
 	}
-	if p.tail.flushed(p.store.FlushBegan()); !p.tail.due(time.Now()) {
+	p.tail.flushed(p.store.FlushBegan())
+	return p.tail.due(time.Now())
+}
+
+// FlushWhenDue starts a flush if one is due, and does not wait for it.
+func (p *Partition) FlushWhenDue() {
+	if !p.IsFlushDue() {
 		return
 	}
 	if err := p.Settle(); err != nil {

@@ -1,17 +1,12 @@
 package replica
 
 import (
-	"time"
-
 	"lockstep/engine/store"
 	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/txlog"
 )
-
-// flushPoll is how often replicas check whether a flush is due.
-const flushPoll = 200 * time.Millisecond
 
 // Get returns the open replica of a group, or nil.
 func (rs *Set) Get(name string) *Replica {
@@ -124,22 +119,3 @@ func (rs *Set) Logs() *txlog.Host { return rs.host }
 
 // BlockCache returns the cache that all stores of this node share.
 func (rs *Set) BlockCache() *store.Cache { return rs.cache }
-
-// FlushLoop flushes replicas regularly, which limits the replay after a crash. It also divides
-// their memory, and ends with the node.
-func (rs *Set) FlushLoop() {
-	tick := time.NewTicker(flushPoll)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			all := rs.All()
-			for _, c := range all {
-				c.State.FlushWhenDue()
-			}
-			rs.shareRows(all)
-		case <-rs.Self.Ctx.Done():
-			return
-		}
-	}
-}
