@@ -49,12 +49,13 @@ type groupSigns struct {
 type sign struct {
 	leads bool
 	at    time.Time // when it came; zero: none in the present term
-	ended time.Time // when its process ended
 	node  *lateness
 }
 
 // lateness is how late the replicas of one node have been.
 type lateness struct {
+	ended time.Time // when its process ended
+
 	silence, past time.Duration // longest silence that ended, since begun and in the window before
 	begun         time.Time
 }
@@ -116,7 +117,7 @@ func (l *electionGrace) note(from NodeID, m *raftpb.Message, leads bool, now tim
 		h.others[m.From] = s
 		l.wakeSender() // the node may be late already
 	}
-	if now.Sub(s.ended) < maxGrace {
+	if now.Sub(s.node.ended) < maxGrace {
 		return // sent before its process ended
 	}
 	silence := now.Sub(s.at)
@@ -176,14 +177,16 @@ func (l *electionGrace) signs(now time.Time) (signs []raftpb.Message, patient bo
 	return signs, patient
 }
 
-// processEnded notes replicas whose process has ended.
-func (l *electionGrace) processEnded(ended func(shard, replica uint64) bool, now time.Time) {
+// processEnded ends the signs for a node's replicas.
+func (l *electionGrace) processEnded(node NodeID, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for shard, h := range l.groups {
-		for replica, s := range h.others {
-			if ended(shard, replica) {
-				s.at, s.ended = time.Time{}, now
+	gone := l.latenessOf(node)
+	gone.ended = now
+	for _, h := range l.groups {
+		for _, s := range h.others {
+			if s.node == gone {
+				s.at = time.Time{}
 			}
 		}
 	}

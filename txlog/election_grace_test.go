@@ -10,7 +10,7 @@ import (
 func allVote(*raftpb.Message) (exempt bool) { return false }
 
 // A replica that was late and came back gets more time when it is silent again: twice its last
-// silence. A replica that was never late, was away, or whose process ended gets none.
+// silence. One whose node was never late, was away, or has ended gets none.
 func TestLateReplicasGetMoreTime(t *testing.T) {
 	const election, group, leader, self, term = 100 * time.Millisecond, 7, 1, 2, 5
 	now := time.Unix(1000, 0)
@@ -52,7 +52,7 @@ func TestLateReplicasGetMoreTime(t *testing.T) {
 	l.hear(leader, []raftpb.Message{{Type: raftpb.RequestPreVote, ShardID: group, From: leader, To: self, Term: term + 1}}, now)
 	silent("the leader has stepped down")
 	hear(term)
-	l.processEnded(func(shard, replica uint64) bool { return shard == group && replica == leader }, now)
+	l.processEnded(leader, now)
 	hear(term)
 	silent("its process has ended, though there was more to read of it")
 	now = now.Add(time.Second)
@@ -90,6 +90,11 @@ func TestAReplicaSharesTheLatenessOfItsNode(t *testing.T) {
 	signs, _ := l.signs(now.Add(250 * time.Millisecond))
 	if len(signs) != 1 || signs[0].ShardID != 2 || signs[0].From != uint64(late) {
 		t.Errorf("the signs are %v, want one for the late node's replica of group 2", signs)
+	}
+	l.processEnded(late, now)
+	hear(late, 3)
+	if signs, _ := l.signs(now.Add(250 * time.Millisecond)); len(signs) > 0 {
+		t.Errorf("its process has ended, but there are the signs %v", signs)
 	}
 }
 

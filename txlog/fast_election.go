@@ -31,7 +31,7 @@ func (h *Host) lost(node NodeID) {
 		return ok && at == node
 	}
 	h.withheld.processEnded(func(key replicaKey) bool { return on(key.shard, key.replica) })
-	h.grace.processEnded(on, time.Now())
+	h.grace.processEnded(node, time.Now())
 	for _, g := range h.groups {
 		if at := g.leaders.current(); at.Leader == node && node != h.cfg.NodeID && !g.witness && g.votes() && g.begin() {
 			go g.campaignEarly(at)

@@ -10,7 +10,7 @@ import (
 )
 
 // Limits of the tail. The tail has the applied entries that are not flushed, which must
-// be executed again after a crash.
+// be executed again after a crash. A node with many groups may begin a due flush some seconds later.
 const (
 	// tailTime limits the time that applying the tail took, which is about how long a
 	// crashed replica would be missing. Flushing at fixed intervals instead would be much

@@ -102,7 +102,10 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 			return "", nil // already moving
 		}
 	}
-	old, _ := cat.Replica(g.Name, row.ID)
+	old, exists := cat.Replica(g.Name, row.ID)
+	if !exists {
+		return "", nil // its group was deleted in this round
+	}
 	if adm.isArriving(cat, g, old) {
 		return adm.redirectMove(ctx, sys, cat, g, old)
 	}

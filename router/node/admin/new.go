@@ -33,7 +33,7 @@ type Deps struct {
 	Monitor    Monitor
 	Placer     Placer
 	Supervisor Supervisor
-	// Moves is set once the part above exists. Without it, a removal chooses nodes as a drain does.
+	// Moves is set once package mover has started. A program without it gets removals that choose nodes as a drain does.
 	Moves Moves
 }
 

@@ -20,7 +20,8 @@ func TestReplicasFlushInTurn(t *testing.T) {
 		}
 		flushes := 0
 		for i, s := range states {
-			if flushes += s.flushes; s.flushes == 0 {
+			flushes += s.flushes
+			if s.flushes == 0 {
 				t.Errorf("replica %d of %d has had no turn", i, replicas)
 			}
 		}

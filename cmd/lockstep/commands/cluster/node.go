@@ -155,7 +155,8 @@ func nodeRemove(a *cli.App) *cobra.Command {
 		Short: "Remove a node from the cluster permanently",
 		Long: `Remove a drained or dead node permanently. Removing a node in use needs --force. The
 copies of groups that heal first move to other nodes, if any fit and --force isn't given.
-Other groups keep one copy fewer.
+Other groups keep one copy fewer. A copy waits while moves are paused, for room on a disk,
+or for a node that keeps its zones. The command then says what to do.
 
 The command always refuses if a group or the catalog would lose its majority or its last
 copy. No node can run with its data folder again. If that may have transactions that a

@@ -186,12 +186,9 @@ func (c *Cluster) freeingNodes() map[string]bool {
 	return nodes
 }
 
-// returnTime is how long a departure from a node counts against a return.
-func returnTime(deciding *policy.Policy) time.Duration { return max(deciding.Hold, restTime) }
-
 // whyNoReturn says why balancing must not take a copy back to a node, or returns "". leftOnce allows one return.
 func (p *planner) whyNoReturn(g *Group, node string, deciding *policy.Policy, leftOnce bool) string {
-	window := returnTime(deciding)
+	window := max(deciding.Hold, restTime)
 	departures := 0
 	for _, r := range g.Moves {
 		isRecent := r.Age < window && r.ID > p.PolicyVersions[deciding.Name] // another policy may well want the opposite

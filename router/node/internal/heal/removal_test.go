@@ -2,10 +2,28 @@ package heal
 
 import (
 	"slices"
+	"testing"
 
 	"lockstep/router/api"
 	"lockstep/router/settings"
 )
+
+func TestArrivingCopiesTakeRoom(t *testing.T) {
+	w := newWorld(t, newCompiler(t))
+	w.addNode("n1", "")
+	w.addNode("n2", "").DiskBytes = 4 * gib
+	w.addGroup("a", settings.MovesHeal, []string{"n1"})
+	w.addGroup("b", settings.MovesHeal, []string{"n1"})
+	w.change(t, []string{"move", "b", "n1", "n2"})
+	w.decide()
+	if s := Destination(&w.Cluster, "a", "n1"); s.Do == Begin {
+		t.Errorf("while b arrives: %v", s)
+	}
+	w.round(storyRound)
+	if s := Destination(&w.Cluster, "a", "n1"); s.Do != Begin || s.To != "n2" {
+		t.Errorf("after b has arrived: %v", s)
+	}
+}
 
 // checkRemovals asks where each vote would go if its node were removed now. It changes nothing.
 func (h *history) checkRemovals(drawnPolicy int) {
@@ -33,7 +51,6 @@ func (h *history) checkRemoval(g *Group, from string, drawnPolicy int) {
 	for rule, isBroken := range map[string]bool{
 		"no pause":                   begins && h.Halt.exists(),
 		"a target that fits":         begins && !fits(*h.node(s.To)),
-		"one move to a target":       begins && h.receives(s.To),
 		"a reason for each wait":     !begins && !s.Obstacle.exists(),
 		"no block while a node fits": s.Status() == api.MoveBlocked && slices.ContainsFunc(h.Nodes, fits),
 	} {

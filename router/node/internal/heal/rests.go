@@ -1,6 +1,7 @@
 package heal
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -36,24 +37,26 @@ func (p *planner) restingMove(g *Group) (s Step, rests bool) {
 	why := question.Candidates[target].Node.Failures.Barred
 	s = Step{Do: Wait, Group: g.Name, From: c.from, To: c.to, Cause: api.CauseBalance, Reason: c.why, Question: question}
 	s.Obstacle = Obstacle{Why: c.to + ": " + why, Rests: true}
-	if p.Halt.exists() {
-		s.Obstacle.Why += "; " + p.Halt.Why
+	if other := cmp.Or(p.Halt.Why, p.unrest().Why); other != "" {
+		s.Obstacle.Why += "; " + other
 	} else {
-		s.Obstacle.Left = p.restLeft(g, &p.Nodes[target], p.Policies.Deciding(question), lenient.leftOnce)
+		s.Obstacle.Left = p.restLeft(g, p.Policies.Deciding(question))
 	}
 	return s, why != ""
 }
 
-// restLeft returns how long a group's earlier moves still keep it from a node. That ends when one of them is old enough.
-func (p *planner) restLeft(g *Group, n *Node, deciding *policy.Policy, leftOnce bool) time.Duration {
+// restLeft returns how long a group's earlier moves still hold the next one back. That ends when one of them is old enough.
+func (p *planner) restLeft(g *Group, deciding *policy.Policy) time.Duration {
 	var waits []time.Duration
 	for _, r := range g.Moves {
-		waits = append(waits, restTime-r.Age, returnTime(deciding)-r.Age)
+		waits = append(waits, restTime-r.Age, deciding.Hold-r.Age)
 	}
 	slices.Sort(waits)
 	for _, wait := range waits {
-		later := g.after(wait)
-		if wait > 0 && !later.restsFrom(n) && p.whyNoReturn(later, n.Name, deciding, leftOnce) == "" {
+		if wait <= 0 {
+			continue
+		}
+		if c, wanted := p.bestMove(g.after(wait)); wanted && c.to != "" {
 			return wait
 		}
 	}

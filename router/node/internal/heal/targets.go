@@ -219,12 +219,10 @@ func (p *planner) targetObstacle(g *Group, to string) Obstacle {
 	case g.steadyLeft(n) > 0:
 		return Obstacle{Why: g.whyUnsteady(n), Left: g.steadyLeft(n)}
 	case p.receiving[to]:
-		return receivesFirst(to)
+		return Obstacle{Why: to + " receives another copy first"}
 	}
 	return Obstacle{}
 }
-
-func receivesFirst(node string) Obstacle { return Obstacle{Why: node + " receives another copy first"} }
 
 // noTarget lists why the nodes can't take a copy, if none can.
 func (p *planner) noTarget(g *Group, c choice) Obstacle {
