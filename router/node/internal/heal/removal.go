@@ -10,20 +10,29 @@ import (
 
 // Destination decides where a group's copy on a node goes when the removal of a node forces it to move. Nobody has
 // named a target, so the rules of healing choose one. But an operator waits, so nothing delays it that only time would
-// end: heal_after, other moves, a new node's first minute, or a rest. The step is zero if the group has no such copy.
+// end: heal_after, the load, a new node's first minute, or a rest. The step is zero if the group has no such copy.
 func Destination(c *Cluster, group, from string) Step {
 	i := slices.IndexFunc(c.Groups, func(g Group) bool { return g.Name == group })
 	if i < 0 || c.Groups[i].on(from) == nil {
 		return Step{}
 	}
-	p, g := newPlanner(c.afterArrivals()), c.Groups[i].withoutReplacementOf(from)
+	g := c.Groups[i].withoutReplacementOf(from)
 	g.Moves = nil
-	chosen := p.best(g, func(t targets) choice {
-		t.unsteady = true
-		return p.choose(g, p.forcedQuestion(g, g.on(from), t))
+	now, later := newPlanner(c), newPlanner(c.afterArrivals())
+	var admitted targets
+	possible := now.best(g, func(t targets) choice {
+		admitted = t
+		admitted.unsteady = true
+		return now.choose(g, now.forcedQuestion(g, g.on(from), admitted))
 	})
+	// Room that is only reserved is worth waiting for, so it never costs a zone.
+	chosen := later.choose(g, later.forcedQuestion(g, g.on(from), admitted))
+	var crowded Obstacle
+	if chosen.to == "" {
+		crowded.Why = "other copies arrive on " + possible.to + " first, and may leave no room"
+	}
 	s := Step{Group: group, From: from, To: chosen.to, Cause: api.CauseOperator, Reason: "a node is being removed"}
-	return s.unless(p.Halt, p.noTarget(g, chosen))
+	return s.unless(c.Halt, now.noTarget(g, possible), crowded)
 }
 
 // afterArrivals shows the disks without the room that copies on their way will need.
@@ -33,8 +42,10 @@ func (c *Cluster) afterArrivals() *Cluster {
 	for i := range c.Groups {
 		g := &c.Groups[i]
 		for _, o := range g.Copies {
-			if g.isArriving(&o) {
-				after.node(o.Node).Room -= measure.RoomFactor * g.Bytes
+			n := after.node(o.Node)
+			if g.isArriving(&o) && n.DiskBytes > 0 {
+				n.Room -= measure.RoomFactor * g.Bytes
+				n.DiskFree = max(n.DiskFree-float64(g.Bytes)/float64(n.DiskBytes), 0)
 			}
 		}
 	}

@@ -2,26 +2,36 @@ package heal
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"lockstep/router/api"
 	"lockstep/router/settings"
 )
 
-func TestArrivingCopiesTakeRoom(t *testing.T) {
-	w := newWorld(t, newCompiler(t))
-	w.addNode("n1", "")
-	w.addNode("n2", "").DiskBytes = 4 * gib
-	w.addGroup("a", settings.MovesHeal, []string{"n1"})
-	w.addGroup("b", settings.MovesHeal, []string{"n1"})
-	w.change(t, []string{"move", "b", "n1", "n2"})
-	w.decide()
-	if s := Destination(&w.Cluster, "a", "n1"); s.Do == Begin {
-		t.Errorf("while b arrives: %v", s)
-	}
-	w.round(storyRound)
-	if s := Destination(&w.Cluster, "a", "n1"); s.Do != Begin || s.To != "n2" {
-		t.Errorf("after b has arrived: %v", s)
+func TestARemovalWaitsForArrivingCopiesOnATightDisk(t *testing.T) {
+	for what, tight := range map[string]struct {
+		disk   int64
+		policy string
+	}{
+		"room":    {4 * gib, `{policy: p, task: copy}`},
+		"require": {10 * gib, `{policy: p, task: copy, require: ["node.disk_free > 0.85"]}`},
+	} {
+		w := newWorld(t, newCompiler(t))
+		w.change(t, strings.Fields("nodes n1:x n2:x n3:y n4:y"))
+		w.node("n2").DiskBytes = tight.disk
+		w.apply(t, tight.policy)
+		w.change(t, strings.Fields("groups a,b balance n1 n3"))
+		w.change(t, strings.Fields("move b n1 n2"))
+		w.decide()
+		if s := Destination(&w.Cluster, "a", "n1"); s.Status() != api.MoveWaiting {
+			t.Errorf("%s, while b arrives: %v", what, s)
+		}
+		w.advance(w.group("b"))
+		w.decide()
+		if s := Destination(&w.Cluster, "a", "n1"); s.Do != Begin || s.To != "n2" {
+			t.Errorf("%s, after b has arrived: %v", what, s)
+		}
 	}
 }
 

@@ -40,13 +40,14 @@ func (p *planner) restingMove(g *Group) (s Step, rests bool) {
 	if other := cmp.Or(p.Halt.Why, p.unrest().Why); other != "" {
 		s.Obstacle.Why += "; " + other
 	} else {
-		s.Obstacle.Left = p.restLeft(g, p.Policies.Deciding(question))
+		s.Obstacle.Left = p.restLeft(g, c.to, p.Policies.Deciding(question))
 	}
 	return s, why != ""
 }
 
-// restLeft returns how long a group's earlier moves still hold the next one back. That ends when one of them is old enough.
-func (p *planner) restLeft(g *Group, deciding *policy.Policy) time.Duration {
+// restLeft returns how long a group's earlier moves still hold back a move to a node. That ends when one of them is
+// old enough. It returns 0 if another move comes first.
+func (p *planner) restLeft(g *Group, to string, deciding *policy.Policy) time.Duration {
 	var waits []time.Duration
 	for _, r := range g.Moves {
 		waits = append(waits, restTime-r.Age, deciding.Hold-r.Age)
@@ -56,8 +57,11 @@ func (p *planner) restLeft(g *Group, deciding *policy.Policy) time.Duration {
 		if wait <= 0 {
 			continue
 		}
-		if c, wanted := p.bestMove(g.after(wait)); wanted && c.to != "" {
+		switch next, _ := p.bestMove(g.after(wait)); {
+		case next.to == to:
 			return wait
+		case next.to != "":
+			return 0
 		}
 	}
 	return 0
