@@ -368,7 +368,8 @@ func TestACopyThatHasLeftIsFreed(t *testing.T) {
 	nodes := cluster(t, 3, 3)
 	n1, n3 := nodes[0], nodes[2]
 	l := startLoad(t, nodes)
-	l.through("the copy is used", func() { n3.must("GET", "/v1/groups/bank/schema", "") })
+	awaits(t, "the copy is used", func() bool { return l.done.Load() > 0 })
+	n3.must("GET", "/v1/groups/bank/schema", "")
 	l.stop(n1)
 	isInMemory := n3.WatchCopy("bank")
 	n1.must("DELETE", "/v1/groups/bank/partitions/n3", "")
