@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
+	"lockstep/router/node/repair"
 )
 
 // revival is a cluster whose group eu coordinates the held payment a. Its copy on n1 will have a decision that the
@@ -116,12 +117,22 @@ func testARevivedCommitAndItsRetryCountOnce(t *testing.T) {
 	v.tellUS(retry.Decision().Operation())
 
 	v.recover()
+	v.lacksNothing("after the recovery")
+	shared, last := v.record.Parts[0].PreparedAt, retry.Parts[0].PreparedAt+1
+	former := repair.Outvoted{Shared: shared, After: shared, Last: last, Attempts: []string{retry.Attempt}}
+	if err := v.n1.SearchOutvoted(t.Context(), "eu", former); err != nil {
+		t.Fatal(err)
+	}
+	v.lacksNothing("after a copy of the former majority has returned")
+	v.isPaidOnce("eu")
+}
+
+func (v *revival) lacksNothing(when string) {
 	for _, group := range []string{"eu", "us"} {
 		if parts := v.missing(group); len(parts) > 0 {
-			t.Errorf("%s lacks %+v", group, parts)
+			v.t.Errorf("%s, %s lacks %+v", when, group, parts)
 		}
 	}
-	v.isPaidOnce("eu")
 }
 
 // The former majority has told only us of its commit.

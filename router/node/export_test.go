@@ -25,6 +25,7 @@ import (
 	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/repair"
 	"lockstep/router/order"
 	"lockstep/txlog"
 )
@@ -448,4 +449,10 @@ func (n *Node) WatchCopy(group string) (isInMemory func() bool) {
 		runtime.GC()
 		return state.Value() != nil
 	}
+}
+
+// SearchOutvoted does what a node does that returns with a copy whose history the group has lost.
+func (n *Node) SearchOutvoted(ctx context.Context, group string, lost repair.Outvoted) error {
+	_, err := n.repairer.SearchOutvoted(ctx, group, lost)
+	return err
 }

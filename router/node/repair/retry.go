@@ -15,6 +15,12 @@ import (
 // client may have repeated its id there. Then the recovered group has the revived attempt, and all others have the retry.
 // Each has executed the transaction once, so no part is missing.
 
+// mayBeRetry reports whether a commit is from before a recovery. A returning copy of the former majority starts the
+// search for an outvoted one. That must agree with the recovery's search, or it would list a part that has run.
+func (in *inquiry) mayBeRetry(r *coordinator.Record) bool {
+	return !in.Outvoted || r.Incarnation < in.Incarnation
+}
+
 // settleRetry reports whether a commit is such a retry of the group's own record. It delivers that record to
 // find out, and withdraws the parts that such a delivery lists.
 func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator.Record) (isRetry bool, err error) {

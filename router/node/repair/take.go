@@ -59,7 +59,8 @@ func (in *inquiry) hasForgotten(r, known *coordinator.Record) bool {
 func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r, known *coordinator.Record) error {
 	if in.Outvoted {
 		in.heard.Store(r.Attempt, true)
-	} else {
+	}
+	if in.mayBeRetry(r) {
 		isSettled, err := rp.settleRetry(ctx, r, known)
 		if isSettled || err != nil {
 			return err
