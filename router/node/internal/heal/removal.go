@@ -43,7 +43,8 @@ func (c *Cluster) afterArrivals() *Cluster {
 		g := &c.Groups[i]
 		for _, o := range g.Copies {
 			n := after.node(o.Node)
-			if g.isArriving(&o) && n.DiskBytes > 0 {
+			goesOn := g.isArriving(&o) && g.hasMajority() && !g.isStuck(&o)
+			if goesOn && n.DiskBytes > 0 {
 				n.Room -= measure.RoomFactor * g.Bytes
 				n.DiskFree = max(n.DiskFree-float64(g.Bytes)/float64(n.DiskBytes), 0)
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/settings"
@@ -26,6 +27,10 @@ func TestARemovalWaitsForArrivingCopiesOnATightDisk(t *testing.T) {
 		w.decide()
 		if s := Destination(&w.Cluster, "a", "n1"); s.Status() != api.MoveWaiting {
 			t.Errorf("%s, while b arrives: %v", what, s)
+		}
+		w.group("b").on("n2").Stalled = 24 * time.Hour
+		if s := Destination(&w.Cluster, "a", "n1"); s.Do != Begin {
+			t.Errorf("%s, while b is stuck: %v", what, s)
 		}
 		w.advance(w.group("b"))
 		w.decide()

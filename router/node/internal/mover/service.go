@@ -122,7 +122,8 @@ func (s *Service) round(ctx context.Context, sys *replica.Replica, cat *catalog.
 // hasWork is false in the usual cluster, which then spares the status of all its groups.
 func hasWork(cat *catalog.Catalog, c *heal.Cluster) bool {
 	for i, row := range cat.Nodes {
-		if !c.Nodes[i].Answers && cat.CountOn(row.ID) > 0 {
+		mayLoseCopies := !c.Nodes[i].Answers || row.Leaving
+		if mayLoseCopies && cat.CountOn(row.ID) > 0 {
 			return true
 		}
 	}
