@@ -64,7 +64,7 @@ func testASearchWaitsForWhatAFormerMajorityHolds(t *testing.T) {
 
 	commit := v.record.Clone()
 	commit.Status = coordinator.Committed
-	v.tellUS(commit.Decision().Operation())
+	v.tell("us", commit.Decision().Operation())
 	v.missing("eu")
 	v.isPaidOnce("asia")
 }
@@ -103,7 +103,7 @@ func testASearchFindsWhatCommitsWhileItWaits(t *testing.T) {
 	<-time.After(10 * time.Second) // simulated; the search waits now
 	r.Status = coordinator.Committed
 	operate(coordinator.Commit(r, 0))
-	v.tellUS(r.Decision().Operation())
+	v.tell("us", r.Decision().Operation())
 	operate(coordinator.Finish([]*coordinator.Record{r}))
 	v.repair("eu")
 	v.isPaidOnce("eu")
@@ -128,7 +128,7 @@ func TestSlowABanEndsWithoutItsRecovery(t *testing.T) { simulate(t, testABanEnds
 func testABanEndsWithoutItsRecovery(t *testing.T) {
 	v := newRevival(t, "eu")
 	v.n1.must("POST", inEU+"/a/abort", "")
-	v.tellUS(coordinator.Ban{Group: v.record.Coordinator, Incarnation: 1, Revision: 1_000_000}.Operation())
+	v.tell("us", coordinator.Ban{Group: v.record.Coordinator, Incarnation: 1, Revision: 1_000_000}.Operation())
 	again := `{"id": "again", "parts": [{"group": "us", "procedure": "deposit", "params": {"id": "a", "amount": 1}}]}`
 	banned := time.Now()
 	v.n1.must("POST", inEU, again)

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,16 +41,9 @@ func newRevival(t *testing.T, payer string) *revival {
 	return v
 }
 
-func (v *revival) tellUS(decide program.Typed) {
-	v.t.Helper()
-	if _, err := v.n1.Groups().Operate(v.t.Context(), v.us, decide); err != nil {
-		v.t.Fatal(err)
-	}
-}
-
 // reviveCommit lets us abort, and eu commit.
 func (v *revival) reviveCommit() {
-	v.tellUS(participant.Decide{Attempt: v.record.Attempt}.Operation())
+	v.tell("us", participant.Decide{Attempt: v.record.Attempt}.Operation())
 	v.n1.recordCommit("eu", "a")
 	v.n1.answerHas("", "/v1/status", "lockstep group repair us@")
 }
@@ -102,29 +96,102 @@ func testARevivedCommitAndItsRetryCountOnce(t *testing.T) {
 	v := newRevival(t, "eu")
 	v.reviveCommit()
 
-	retry := v.record.Clone()
-	retry.Attempt = "retry"
-	vote, err := v.n1.Groups().Prepare(t.Context(), v.us, &driver.Prepare{
-		Prepare:  participant.Prepare{Attempt: retry.Attempt, Index: 1, ID: retry.ID, Note: retry.Encode()},
-		Document: retry.Parts[1].Document,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	retry.Status = coordinator.Committed
-	retry.Parts[0].PreparedAt += 100 // in the history that eu loses
-	retry.Parts[1].PreparedAt = vote.Outcome.Revision
-	v.tellUS(retry.Decision().Operation())
-
+	retry := v.commitRetry("us")
 	v.recover()
 	v.lacksNothing("after the recovery")
-	shared, last := v.record.Parts[0].PreparedAt, retry.Parts[0].PreparedAt+1
-	former := repair.Outvoted{Shared: shared, After: shared, Last: last, Attempts: []string{retry.Attempt}}
-	if err := v.n1.SearchOutvoted(t.Context(), "eu", former); err != nil {
-		t.Fatal(err)
-	}
+	v.searchAsReturningCopy(retry, 0)
 	v.lacksNothing("after a copy of the former majority has returned")
 	v.isPaidOnce("eu")
+}
+
+func (v *revival) tell(group string, decide program.Typed) {
+	v.t.Helper()
+	g, _ := v.n1.Groups().Find(v.t.Context(), group)
+	if _, err := v.n1.Groups().Operate(v.t.Context(), g, decide); err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// commitRetry prepares a second attempt and commits it in one group. The others abort it, or lose it as eu does.
+func (v *revival) commitRetry(committing string, losing ...string) *coordinator.Record {
+	retry := v.record.Clone()
+	retry.Attempt, losing = "retry", append(losing, "eu")
+	note := retry.Encode()
+	for i := range retry.Parts {
+		part := &retry.Parts[i]
+		if slices.Contains(losing, part.Group.Name) {
+			part.PreparedAt += 100 // in the history that is lost
+			continue
+		}
+		vote, err := v.n1.Groups().Prepare(v.t.Context(), part.Group, &driver.Prepare{
+			Prepare:  participant.Prepare{Attempt: retry.Attempt, Index: i, ID: retry.ID, Note: note},
+			Document: part.Document,
+		})
+		if err != nil {
+			v.t.Fatal(err)
+		}
+		part.PreparedAt = vote.Outcome.Revision
+	}
+	retry.Status = coordinator.Committed
+	v.tell(committing, retry.Decision().Operation())
+	for _, g := range retry.Groups() {
+		if !slices.Contains(losing, g.Name) && g.Name != committing {
+			v.tell(g.Name, participant.Decide{Attempt: retry.Attempt}.Operation())
+		}
+	}
+	return retry
+}
+
+func (v *revival) searchAsReturningCopy(retry *coordinator.Record, part int) {
+	shared, last := v.record.Parts[part].PreparedAt, retry.Parts[part].PreparedAt+1
+	former := repair.Outvoted{Shared: shared, After: shared, Last: last, Attempts: []string{retry.Attempt}}
+	if err := v.n1.SearchOutvoted(v.t.Context(), retry.Parts[part].Group.Name, former); err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+func TestSlowARevivedCommitAndItsOutvotedRetryCountOnce(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		v := newRevival(t, "eu")
+		v.reviveCommit()
+		v.searchAsReturningCopy(v.commitRetry("us"), 0)
+		v.lacksNothing("after the outvoted copy has returned")
+		v.isPaidOnce("eu")
+	})
+}
+
+func TestSlowARevivedCommitIsNotRepairedAfterItsRetry(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		v := newRevival(t, "eu")
+		v.reviveCommit()
+		v.commitRetry("us")
+		order := fmt.Sprintf(`{"revision": %d}`, v.record.Parts[1].PreparedAt)
+		v.n1.refuses("POST", "/v1/groups/us/repair", order, 404, "not_found", "repaired already")
+		v.isPaidOnce("eu")
+	})
+}
+
+func TestSlowARevivedCommitStaysListedWhereItsRetryIsAborted(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		v := newRevival(t, "asia")
+		v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
+		v.reviveCommit()
+		v.commitRetry("asia")
+		v.recover()
+		v.repair("us")
+		v.isPaidOnce("asia")
+	})
+}
+
+func TestSlowARevivedCommitAndItsLostRetryAreOneLoss(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		v := newRevival(t, "asia")
+		v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
+		v.reviveCommit()
+		v.searchAsReturningCopy(v.commitRetry("asia", "us"), 1)
+		v.repair("us")
+		v.isPaidOnce("asia")
+	})
 }
 
 func (v *revival) lacksNothing(when string) {
@@ -142,7 +209,7 @@ func TestSlowARevivedAbortGivesWay(t *testing.T) {
 			v := newRevival(t, payer)
 			commit := v.record.Clone()
 			commit.Status = coordinator.Committed
-			v.tellUS(commit.Decision().Operation())
+			v.tell("us", commit.Decision().Operation())
 			v.n1.must("POST", inEU+"/a/abort", "")
 			v.recover()
 			v.repair(payer)

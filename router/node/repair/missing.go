@@ -104,6 +104,9 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 		return done, err
 	}
 	loss, err := findLoss(ctx, c, order.Revision)
+	if err == nil && !order.Discard {
+		err = rp.settleBeforeRepair(ctx, c, loss) // after a withdrawal, the log refuses the repair
+	}
 	if err != nil {
 		return done, err
 	}

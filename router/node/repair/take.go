@@ -60,15 +60,15 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 	if in.Outvoted {
 		in.heard.Store(r.Attempt, true)
 	}
-	if in.mayBeRetry(r) {
-		isSettled, err := rp.settleRetry(ctx, r, known)
-		if isSettled || err != nil {
-			return err
-		}
+	if isSettled, err := rp.settleRetry(ctx, r, known); isSettled || err != nil {
+		return err
 	}
 	if in.mayLackParts(r) {
 		if err := reportLoss(ctx, c, in, r); err != nil {
 			return err
+		}
+		if in.asksAll && r.Coordinator != in.Group { // this group may have lost both attempts, and needs only one
+			return rp.settleElsewhere(ctx, r)
 		}
 	}
 	if !in.hasForgotten(r, known) {
