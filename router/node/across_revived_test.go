@@ -176,7 +176,9 @@ func TestSlowARevivedCommitStaysListedWhereItsRetryIsAborted(t *testing.T) {
 		v := newRevival(t, "asia")
 		v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
 		v.reviveCommit()
-		v.commitRetry("asia")
+		retry := v.commitRetry("asia")
+		delivered := participant.Report{Losses: []participant.Loss{driver.LossOf(retry, driver.PartsIn(v.us, retry))}}
+		v.tell("us", delivered.Operation())
 		v.recover()
 		v.repair("us")
 		v.isPaidOnce("asia")

@@ -69,8 +69,8 @@ type inquiry struct {
 	attempts map[string]bool
 	// heard has the attempts whose manifests have come, if Outvoted is set.
 	heard *sync.Map
-	// asksAll means that the search needs every group. One for the sake of a request must not wait for a third group.
-	asksAll bool
+	// allAnswer means that every group has answered before. Until then, no search waits for a third group.
+	allAnswer bool
 }
 
 // page is a part of the answer to an inquiry.

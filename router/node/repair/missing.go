@@ -105,7 +105,7 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 	}
 	loss, err := findLoss(ctx, c, order.Revision)
 	if err == nil && !order.Discard {
-		err = rp.settleBeforeRepair(ctx, c, loss) // after a withdrawal, the log refuses the repair
+		err = rp.settleBeforeRepair(ctx, c, loss)
 	}
 	if err != nil {
 		return done, err

@@ -27,55 +27,93 @@ func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator
 	if !isOtherCommit || revived.Fingerprint != retry.Fingerprint {
 		return false, nil
 	}
-	var lacking []coordinator.Group
+	statuses := map[coordinator.Group]participant.Status{}
 	for _, g := range revived.Groups() {
 		if g == revived.Coordinator || preparedAt(g, retry) <= preparedAt(g, revived) { // an earlier use of the id is no retry
 			continue
 		}
-		status, err := rp.deliverTo(ctx, g, revived)
-		if err != nil {
+		if statuses[g], err = rp.deliverTo(ctx, g, revived); err != nil {
 			return false, err
 		}
-		if status == participant.Aborted || status == participant.Missing {
-			lacking = append(lacking, g)
-		}
-		isRetry = isRetry || status == participant.Aborted // otherwise a client has used an expired id again
+		isRetry = isRetry || statuses[g] == participant.Aborted // otherwise a client has used an expired id again
 	}
 	if !isRetry {
 		return false, nil
 	}
-	for _, g := range lacking {
-		if err := rp.withdrawRevived(ctx, g, retry, revived); err != nil {
+	for _, g := range revived.Groups() {
+		if err := rp.withdrawOne(ctx, g, statuses[g], retry, revived); err != nil {
 			return false, err
 		}
 	}
-	// A later search may find the retry when the receipts of the aborts have expired.
-	return true, rp.withdraw(ctx, retry.Coordinator, retry)
+	return true, rp.rememberRetry(ctx, retry)
 }
 
-// withdrawRevived leaves the part listed in a group that has aborted the retry too.
-func (rp *Repairer) withdrawRevived(ctx context.Context, g coordinator.Group, retry, revived *coordinator.Record) error {
-	status, err := rp.deliverTo(ctx, g, retry)
-	if err != nil || status == participant.Aborted {
+// withdrawOne chooses by what a group has done with the revived attempt. Missing may only mean that its receipt has expired.
+func (rp *Repairer) withdrawOne(ctx context.Context, g coordinator.Group, ofRevived participant.Status, retry, revived *coordinator.Record) error {
+	if ofRevived == participant.Committed {
+		return rp.withdraw(ctx, g, retry)
+	}
+	if ofRevived != participant.Aborted {
+		return nil
+	}
+	ofRetry, err := rp.deliverTo(ctx, g, retry)
+	if err != nil {
 		return err
+	}
+	if ofRetry == participant.Aborted { // it needs one part, and the delivery of the revived attempt lists that
+		return rp.withdraw(ctx, g, retry)
 	}
 	return rp.withdraw(ctx, g, revived)
 }
 
-// settleElsewhere is settleRetry for a group that doesn't coordinate the commit.
-func (rp *Repairer) settleElsewhere(ctx context.Context, retry *coordinator.Record) error {
-	revived, _, err := rp.Groups.Lookup(ctx, retry.Coordinator, retry.ID)
-	if errors.Is(err, driver.ErrGone) {
-		return nil
+// rememberRetry keeps a search from listing the retry in the coordinating group when the receipts of the aborts
+// have expired. An earlier format could only discard by a revision, which that group may have used again.
+func (rp *Repairer) rememberRetry(ctx context.Context, retry *coordinator.Record) error {
+	at, err := rp.Groups.Position(ctx, retry.Coordinator)
+	if err != nil || at.Format < participant.WithdrawFormat {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("ask group %s: %w", retry.Coordinator.Name, err)
-	}
-	_, err = rp.settleRetry(ctx, retry, revived)
-	return err
+	return rp.withdraw(ctx, retry.Coordinator, retry)
 }
 
-// settleBeforeRepair withdraws a loss whose retry the group has committed. The coordinating group's search does
+// settleElsewhere is settleRetry for a group that doesn't coordinate the commit. It returns the revived attempt, or nil.
+func (rp *Repairer) settleElsewhere(ctx context.Context, retry *coordinator.Record) (*coordinator.Record, error) {
+	revived, _, err := rp.Groups.Lookup(ctx, retry.Coordinator, retry.ID)
+	if errors.Is(err, driver.ErrGone) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ask group %s: %w", retry.Coordinator.Name, err)
+	}
+	if isRetry, err := rp.settleRetry(ctx, retry, revived); !isRetry || err != nil {
+		return nil, err
+	}
+	return revived, nil
+}
+
+// settleLostRetry leaves only the retry listed in a group that has lost both attempts.
+func (rp *Repairer) settleLostRetry(ctx context.Context, c *replica.Replica, own coordinator.Group, retry *coordinator.Record) error {
+	revived, err := rp.settleElsewhere(ctx, retry)
+	if revived == nil {
+		return err
+	}
+	v, err := freshView(ctx, c)
+	if err != nil {
+		return err
+	}
+	isListed := false
+	err = v.Losses(func(l participant.Loss) bool {
+		isListed = l.ID == retry.ID && l.Revision == preparedAt(own, retry)
+		return !isListed
+	})
+	v.Close()
+	if !isListed || err != nil {
+		return err
+	}
+	return rp.withdraw(ctx, own, revived)
+}
+
+// settleBeforeRepair withdraws and refuses a loss whose retry the group has committed. The coordinating group's search does
 // that too, but the loss may be listed before that search has got an answer.
 func (rp *Repairer) settleBeforeRepair(ctx context.Context, c *replica.Replica, loss participant.Loss) error {
 	commits, err := commitsOf(c, loss.ID)
@@ -83,18 +121,18 @@ func (rp *Repairer) settleBeforeRepair(ctx context.Context, c *replica.Replica, 
 		return err
 	}
 	for _, r := range commits {
-		isLater := slices.ContainsFunc(r.Parts, func(p coordinator.Part) bool {
-			return p.Group.Name == c.Group && p.PreparedAt > loss.Revision
-		})
+		first := slices.IndexFunc(r.Parts, func(p coordinator.Part) bool { return p.Group.Name == c.Group })
+		isLater := first >= 0 && r.Parts[first].PreparedAt > loss.Revision
 		if !isLater {
 			continue
 		}
-		if err := rp.settleElsewhere(rp.Groups.Pin(ctx), r); err != nil {
+		if _, err := rp.settleElsewhere(rp.Groups.Pin(ctx), r); err != nil {
 			detail := fmt.Sprintf("the group has committed the id %q again, so the part may not be missing: %v; try again", loss.ID.Key, err)
 			return &api.Problem{Code: "unavailable", Group: c.Group, Detail: detail}
 		}
 	}
-	return nil
+	_, err = findLoss(ctx, c, loss.Revision)
+	return err
 }
 
 // commitsOf returns the manifests with an id that a group's receipts have.

@@ -189,7 +189,6 @@ func (rp *Repairer) searchAll(c *replica.Replica) error {
 // searchEveryGroup has three rounds. The first stops new attempts with a lost part, and the second waits for the open ones.
 // The third finds those that have committed meanwhile, perhaps only in a group that was asked before.
 func (rp *Repairer) searchEveryGroup(ctx context.Context, c *replica.Replica, in inquiry) (err error) {
-	in.asksAll = true
 	groups := rp.groupsToAsk(c)
 	waiting := map[string][]string{}
 	for _, group := range groups {
@@ -208,6 +207,7 @@ func (rp *Repairer) searchEveryGroup(ctx context.Context, c *replica.Replica, in
 		return err
 	}
 
+	in.allAnswer = true
 	for _, group := range groups {
 		_, failed := rp.search(ctx, c, group, in)
 		err = errors.Join(err, failed)

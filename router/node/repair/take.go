@@ -67,8 +67,8 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 		if err := reportLoss(ctx, c, in, r); err != nil {
 			return err
 		}
-		if in.asksAll && r.Coordinator != in.Group { // this group may have lost both attempts, and needs only one
-			return rp.settleElsewhere(ctx, r)
+		if in.allAnswer && r.Coordinator != in.Group {
+			return rp.settleLostRetry(ctx, c, in.Group, r)
 		}
 	}
 	if !in.hasForgotten(r, known) {
