@@ -60,10 +60,28 @@ func (rp *Repairer) withdrawOne(ctx context.Context, g coordinator.Group, ofRevi
 	if err != nil {
 		return err
 	}
-	if ofRetry == participant.Aborted { // it needs one part, and the delivery of the revived attempt lists that
-		return rp.withdraw(ctx, g, retry)
+	if ofRetry != participant.Aborted {
+		return rp.withdraw(ctx, g, revived)
 	}
-	return rp.withdraw(ctx, g, revived)
+	if err := rp.listRevived(ctx, g, retry, revived); err != nil {
+		return err
+	}
+	return rp.withdraw(ctx, g, retry)
+}
+
+// listRevived repeats what the delivery of the revived attempt has reported, because the group may have lost that.
+// It takes the retry's documents, since a finished record has none.
+func (rp *Repairer) listRevived(ctx context.Context, g coordinator.Group, retry, revived *coordinator.Record) error {
+	loss := driver.LossOf(retry, driver.PartsIn(g, retry))
+	if len(loss.Documents) == 0 {
+		return nil
+	}
+	loss.Revision, loss.SinceMillis = preparedAt(g, revived), revived.SinceMillis
+	o, err := rp.Groups.Operate(ctx, g, participant.Report{Losses: []participant.Loss{loss}}.Operation())
+	if err == nil && !o.Committed {
+		err = fmt.Errorf("group %s has not listed the part of %s: %s", g.Name, loss.ID.Key, o.Code)
+	}
+	return err
 }
 
 // rememberRetry keeps a search from listing the retry in the coordinating group when the receipts of the aborts
@@ -123,7 +141,7 @@ func (rp *Repairer) settleBeforeRepair(ctx context.Context, c *replica.Replica, 
 	for _, r := range commits {
 		first := slices.IndexFunc(r.Parts, func(p coordinator.Part) bool { return p.Group.Name == c.Group })
 		isLater := first >= 0 && r.Parts[first].PreparedAt > loss.Revision
-		if !isLater {
+		if !isLater || r.Coordinator.Name != loss.Coordinator {
 			continue
 		}
 		if _, err := rp.settleElsewhere(rp.Groups.Pin(ctx), r); err != nil {
