@@ -25,7 +25,7 @@ const (
 // a replica that stepped down or whose process ended.
 //
 // A node is late as a whole. If each replica had to be late once itself, a busy cluster would have
-// an election after many a promotion or handover.
+// an election after many promotions and handovers.
 //
 // No election depends on a replica without a vote, and its link is silent on purpose (gather.go).
 // Signs to or from it would only wake both nodes.

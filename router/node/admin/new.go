@@ -33,7 +33,7 @@ type Deps struct {
 	Monitor    Monitor
 	Placer     Placer
 	Supervisor Supervisor
-	// Moves is set once package mover has started. A program without it gets removals that choose nodes as a drain does.
+	// Moves chooses the nodes for a removal. If it is nil, a removal chooses as a drain does.
 	Moves Moves
 }
 

@@ -21,7 +21,7 @@ import (
 // the retry. Each has executed the transaction once, so no part is missing.
 
 // settleRetry reports whether a commit is such a retry of the coordinating group's record. It delivers that record to
-// find out. Then it withdraws one of the two attempts in each group, so that none lists a part that has run.
+// find out. Then it withdraws one of the two attempts in each group that has decided the revived one.
 func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator.Record) (isRetry bool, err error) {
 	isOtherCommit := revived != nil && revived.Status == coordinator.Committed && revived.Attempt != retry.Attempt
 	if !isOtherCommit || revived.Fingerprint != retry.Fingerprint {
