@@ -32,6 +32,9 @@ func reportedKey(revision uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{keyspace.Parts, 'k'}, revision)
 }
 
+// appliedKey holds the lossKey of the last loss with a mark that a repair has applied.
+func appliedKey(mark string) []byte { return append([]byte{keyspace.Parts, 'a'}, mark...) }
+
 // runLoss executes the operations that follow a recovery. The error may be a *program.Abort.
 func (e *executor) runLoss(name string) error {
 	var report participant.Report
@@ -41,9 +44,13 @@ func (e *executor) runLoss(name string) error {
 	case name == participant.OpReport && participant.DecodeRequest(params, &report) == nil:
 		return listLosses(overlayRecords{e}, report, e.machine.format)
 	case name == participant.OpRepair && participant.DecodeRequest(params, &repair) == nil:
-		return e.repairLoss(repair)
+		return e.repairLoss(repair, oncePerID)
+	case name == participant.OpRepairAgain && participant.DecodeRequest(params, &repair) == nil:
+		return e.repairLoss(repair, evenIfRepeated)
 	case name == participant.OpWithdraw && participant.DecodeRequest(params, &withdrawn) == nil:
 		return withdrawLoss(overlayRecords{e}, withdrawn, lossMark(withdrawn, e.machine.format))
+	case name == participant.OpMerge && participant.DecodeRequest(params, &report) == nil && len(report.Losses) == 2:
+		return mergeLosses(overlayRecords{e}, report.Losses[0], report.Losses[1], e.machine.format)
 	}
 	return partAbort(program.CodeInvalid, "the request is damaged")
 }
@@ -97,29 +104,76 @@ func listLoss(records overlayRecords, l participant.Loss, mark string) error {
 }
 
 func withdrawLoss(records overlayRecords, l participant.Loss, mark string) error {
-	revision, wasReported, err := placeOf(records, l.Revision, mark)
-	if err != nil {
+	revision, fate, err := fateOfLoss(records, l, mark)
+	switch {
+	case err != nil:
 		return err
-	}
-	if !wasReported {
+	case fate == lossUnreported:
 		records.Set(reportedKey(revision), []byte(mark))
-		return nil
-	}
-	stored, err := records.Get(lossKey(revision))
-	if stored == nil {
-		return err
-	}
-	var listed participant.Loss
-	if err := participant.Decode(stored, &listed); err != nil {
-		return err
-	}
-	if listed.ID == l.ID && listed.Coordinator == l.Coordinator { // the mark anyLoss may stand for another loss
+	case fate == lossListed:
 		records.Set(lossKey(revision), nil)
 	}
 	return nil
 }
 
-func (e *executor) repairLoss(r participant.Repair) error {
+func mergeLosses(records overlayRecords, first, second participant.Loss, format uint32) error {
+	firstMark, secondMark := lossMark(first, format), lossMark(second, format)
+	_, ofFirst, err := fateOfLoss(records, first, firstMark)
+	if err != nil {
+		return err
+	}
+	_, ofSecond, err := fateOfLoss(records, second, secondMark)
+	switch {
+	case err != nil || max(ofFirst, ofSecond) < lossListed:
+		return err
+	case ofFirst >= ofSecond:
+		return withdrawLoss(records, second, secondMark)
+	default:
+		return withdrawLoss(records, first, firstMark)
+	}
+}
+
+// lossFate says what has become of a loss. A merge keeps the loss with the higher value.
+type lossFate byte
+
+const (
+	lossUnreported lossFate = iota
+	lossDropped             // withdrawn, discarded, or applied in an earlier format
+	lossListed
+	lossApplied
+)
+
+// fateOfLoss also returns the loss's place.
+func fateOfLoss(records record.Source, l participant.Loss, mark string) (revision uint64, fate lossFate, err error) {
+	revision, wasReported, err := placeOf(records, l.Revision, mark)
+	if !wasReported || err != nil {
+		return revision, lossUnreported, err
+	}
+	applied, err := records.Get(appliedKey(mark))
+	if err != nil || bytes.Equal(applied, lossKey(revision)) {
+		return revision, lossApplied, err
+	}
+	stored, err := records.Get(lossKey(revision))
+	if stored == nil {
+		return revision, lossDropped, err
+	}
+	var listed participant.Loss
+	err = participant.Decode(stored, &listed)
+	if listed.ID != l.ID || listed.Coordinator != l.Coordinator { // the mark anyLoss may stand for another loss
+		return revision, lossDropped, err
+	}
+	return revision, lossListed, err
+}
+
+// repairRule says whether a repair may apply a second loss with one id.
+type repairRule bool
+
+const (
+	oncePerID      repairRule = true
+	evenIfRepeated repairRule = false
+)
+
+func (e *executor) repairLoss(r participant.Repair, rule repairRule) error {
 	records := overlayRecords{e}
 	listed, err := records.Get(lossKey(r.Revision))
 	switch {
@@ -130,10 +184,34 @@ func (e *executor) repairLoss(r participant.Repair) error {
 	case r.Attempt != "" && e.parts.Find(r.Attempt) == nil:
 		return partAbort(participant.CodeDecided, "the repair took too long")
 	case r.Attempt != "":
+		if err := e.noteApplied(listed, rule); err != nil {
+			return err
+		}
 		_, err = e.decide(participant.Decide{Attempt: r.Attempt, Commit: true})
 	}
 	records.Set(lossKey(r.Revision), nil)
 	return err
+}
+
+// noteApplied remembers the id of a loss that a repair applies. The error may be a *program.Abort.
+func (e *executor) noteApplied(listed []byte, rule repairRule) error {
+	if e.machine.format < participant.WithdrawFormat {
+		return nil
+	}
+	var l participant.Loss
+	if err := participant.Decode(listed, &l); err != nil {
+		return err
+	}
+	records, key := overlayRecords{e}, appliedKey(lossMark(l, e.machine.format))
+	earlier, err := records.Get(key)
+	if err != nil {
+		return err
+	}
+	if earlier != nil && rule == oncePerID {
+		return partAbort(participant.CodeIDRepaired, "a repair has applied another part with this id")
+	}
+	records.Set(key, lossKey(l.Revision))
+	return nil
 }
 
 // Losses visits the losses that await repair in their original order, until visit returns false.

@@ -1367,7 +1367,13 @@ paths:
         required: true
         content:
           application/json:
-            schema: {type: object, required: [revision], properties: {revision: {type: integer, format: int64}, discard: {type: boolean}}}
+            schema:
+              type: object
+              required: [revision]
+              properties:
+                revision: {type: integer, format: int64}
+                discard: {type: boolean}
+                again: {type: boolean, description: 'Apply the part even if the group has executed another one with its id. Otherwise the answer is then `in_doubt`.'}
       responses:
         '200':
           description: The part is no longer missing

@@ -13,7 +13,7 @@ import (
 // other is the group in which partGroup.concluding has its other part.
 var other = coordinator.Group{Name: "other", Shard: 2}
 
-// makeBans returns a group that bans and admits another one's incarnations, and withdraws losses.
+// makeBans returns a group that bans and admits another one's incarnations, and settles losses.
 func makeBans(t testing.TB) *primary {
 	p := newPartGroup(t, 43, 300)
 	if p.operate(coordinator.Ban{Group: other, Incarnation: 1}.Operation()).Revision != 0 {
@@ -43,6 +43,7 @@ func makeBans(t testing.TB) *primary {
 		p.prepareForIncarnation1(i, isInForce && ban.Incarnation > 1)
 		p.commitWithRevision1(i, isInForce && ban.Revision >= 1)
 		p.withdrawOneOfTwo(i)
+		p.repairOneIDTwice(i)
 		if i%15 == 14 {
 			p.checkpoint()
 		}
@@ -95,4 +96,27 @@ func (p *partGroup) withdrawOneOfTwo(i int) {
 	p.operate(report)
 	p.expect(p.operate(participant.Repair{Revision: revision + 1}.Operation()), participant.CodeRepaired)
 	p.expect(p.operate(participant.Repair{Revision: revision}.Operation()), passes)
+}
+
+// repairOneIDTwice applies one of two losses with one id. Then it merges them, or applies that too.
+func (p *partGroup) repairOneIDTwice(i int) {
+	first := participant.Loss{Revision: uint64(10*(i+1) + 5), ID: entry.ID{Key: fmt.Sprint("twice", i)}}
+	second := participant.Loss{Revision: first.Revision + 2, ID: first.ID}
+	p.operate(participant.Report{Losses: []participant.Loss{first, second}}.Operation())
+	prepare := func(l participant.Loss) participant.Repair {
+		attempt := fmt.Sprint("repair", l.Revision)
+		p.expect(p.prepare(attempt, cell("count", 0, 0)), passes)
+		return participant.Repair{Revision: l.Revision, Attempt: attempt}
+	}
+	p.expect(p.operate(prepare(first).Operation()), passes)
+
+	repair := prepare(second)
+	p.expect(p.operate(repair.Operation()), participant.CodeIDRepaired)
+	if i%2 == 0 {
+		p.expect(p.operate(repair.Again()), passes)
+		return
+	}
+	p.expect(p.operate(participant.Merge(second, first)), passes)
+	p.expect(p.operate(repair.Again()), participant.CodeRepaired)
+	p.decide(repair.Attempt, false)
 }

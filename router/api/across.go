@@ -71,6 +71,8 @@ type MissingPart struct {
 type RepairOrder struct {
 	Revision uint64 `json:"revision"`
 	Discard  bool   `json:"discard,omitempty"`
+	// Again applies the part even if the group has executed another one with its id.
+	Again bool `json:"again,omitempty"`
 }
 
 // Repaired is the outcome of a repair.

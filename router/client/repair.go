@@ -20,3 +20,12 @@ func (c *Client) Repair(ctx context.Context, group string, revision uint64, disc
 		body: fmt.Appendf(nil, `{"revision":%d,"discard":%t}`, revision, discard), contentType: typeJSON, write: true,
 	})
 }
+
+// RepairAgain applies a missing part that Repair has refused with the code in_doubt, because the group has
+// executed another part with its id.
+func (c *Client) RepairAgain(ctx context.Context, group string, revision uint64) (json.RawMessage, error) {
+	return c.doBody(ctx, &call{
+		method: http.MethodPost, path: groupPath(group, "repair"),
+		body: fmt.Appendf(nil, `{"revision":%d,"again":true}`, revision), contentType: typeJSON, write: true,
+	})
+}

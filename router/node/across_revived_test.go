@@ -114,8 +114,22 @@ func (v *revival) tell(group string, decide program.Typed) {
 
 // commitRetry prepares a second attempt and commits it in one group. The others abort it, or lose it as eu does.
 func (v *revival) commitRetry(committing string, losing ...string) *coordinator.Record {
+	losing = append(losing, "eu")
+	retry := v.prepareRetry(losing...)
+	v.tell(committing, retry.Decision().Operation())
+	for _, g := range retry.Groups() {
+		if !slices.Contains(losing, g.Name) && g.Name != committing {
+			v.tell(g.Name, participant.Decide{Attempt: retry.Attempt}.Operation())
+		}
+	}
+	return retry
+}
+
+// prepareRetry returns the commit of a second attempt, which it has prepared in all groups that don't lose it.
+func (v *revival) prepareRetry(losing ...string) *coordinator.Record {
 	retry := v.record.Clone()
-	retry.Attempt, losing = "retry", append(losing, "eu")
+	retry.Attempt = "retry"
+	retry.SinceMillis++
 	note := retry.Encode()
 	for i := range retry.Parts {
 		part := &retry.Parts[i]
@@ -133,12 +147,6 @@ func (v *revival) commitRetry(committing string, losing ...string) *coordinator.
 		part.PreparedAt = vote.Outcome.Revision
 	}
 	retry.Status = coordinator.Committed
-	v.tell(committing, retry.Decision().Operation())
-	for _, g := range retry.Groups() {
-		if !slices.Contains(losing, g.Name) && g.Name != committing {
-			v.tell(g.Name, participant.Decide{Attempt: retry.Attempt}.Operation())
-		}
-	}
 	return retry
 }
 

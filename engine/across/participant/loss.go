@@ -8,23 +8,28 @@ import (
 
 // The operations that follow a recovery.
 const (
-	OpReport   = "loss.report"
-	OpRepair   = "loss.repair"
-	OpWithdraw = "loss.withdraw"
+	OpReport      = "loss.report"
+	OpRepair      = "loss.repair"
+	OpRepairAgain = "loss.again"
+	OpWithdraw    = "loss.withdraw"
+	OpMerge       = "loss.merge"
 )
 
-// WithdrawFormat is the first format with Loss.Withdrawal.
+// WithdrawFormat is the first format with Loss.Withdrawal, Merge, Repair.Again and CodeIDRepaired.
 const WithdrawFormat = 9
 
 // LossOperations declares the operations on losses.
 func LossOperations() program.Operations {
-	withdraw := requestType()
-	withdraw.Since = WithdrawFormat
-	return program.Operations{OpReport: requestType(), OpRepair: requestType(), OpWithdraw: withdraw}
+	later := requestType()
+	later.Since = WithdrawFormat
+	return program.Operations{OpReport: requestType(), OpRepair: requestType(), OpRepairAgain: later, OpWithdraw: later, OpMerge: later}
 }
 
 // CodeRepaired aborts a Repair whose loss is not listed, or no longer.
 const CodeRepaired = "already_repaired"
+
+// CodeIDRepaired aborts a Repair if the group has applied another loss with the same id. Both may be attempts of one transaction.
+const CodeIDRepaired = "id_repaired"
 
 // Loss has the parts of a committed transaction that the group has lost in a recovery. It never
 // expires.
@@ -42,6 +47,13 @@ type Loss struct {
 func (l Loss) Withdrawal() program.Typed {
 	l.Documents = nil
 	return operation(OpWithdraw, &l)
+}
+
+// Merge returns an operation for two attempts of one transaction. If a repair has applied one, it withdraws the other.
+// Otherwise it keeps the first one that is listed. It changes nothing if neither is listed or applied.
+func Merge(first, second Loss) program.Typed {
+	first.Documents, second.Documents = nil, nil
+	return operation(OpMerge, &Report{Losses: []Loss{first, second}})
 }
 
 // Report lists losses, unless they have been listed before.
@@ -62,6 +74,9 @@ type Repair struct {
 
 // Operation returns the request in the form for the log.
 func (r Repair) Operation() program.Typed { return operation(OpRepair, &r) }
+
+// Again is like Operation, but never aborts with CodeIDRepaired.
+func (r Repair) Again() program.Typed { return operation(OpRepairAgain, &r) }
 
 func (l *Loss) fields(c *record.Codec) {
 	record.Numbers(c, &l.Revision)

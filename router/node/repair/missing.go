@@ -104,8 +104,8 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 		return done, err
 	}
 	loss, err := findLoss(ctx, c, order.Revision)
-	if err == nil && !order.Discard {
-		err = rp.settleBeforeRepair(ctx, c, loss)
+	if err == nil && !order.Discard && !order.Again {
+		err = rp.checkOtherAttempts(ctx, c, loss)
 	}
 	if err != nil {
 		return done, err
@@ -123,8 +123,14 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 			return done, err
 		}
 	}
-	o, err := c.Operate(ctx, request.Operation())
+	op := request.Operation()
+	if order.Again && c.State.Position().Format >= participant.WithdrawFormat { // earlier formats refuse no second part
+		op = request.Again()
+	}
+	o, err := c.Operate(ctx, op)
 	switch o.Code {
+	case participant.CodeIDRepaired:
+		return done, hasOtherAttempt(group, loss)
 	case participant.CodeRepaired:
 		return done, notMissing(group, loss.Revision)
 	case participant.CodeDecided:
@@ -151,7 +157,7 @@ func findLoss(ctx context.Context, c *replica.Replica, revision uint64) (found p
 }
 
 func notMissing(group string, revision uint64) error {
-	return &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no part with revision %d is missing; it may be repaired already: see lockstep group repair %s", revision, group)}
+	return &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no part with revision %d is missing; it may be repaired already, or another attempt stands for it: see lockstep group repair %s", revision, group)}
 }
 
 // prepareAgain prepares the lost documents under a new attempt, and returns their results.

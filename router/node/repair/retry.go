@@ -1,18 +1,14 @@
 package repair
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
-	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/router/across/driver"
-	"lockstep/router/api"
 	"lockstep/router/node/replica"
 )
 
@@ -48,25 +44,49 @@ func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator
 	return true, rp.rememberRetry(ctx, retry)
 }
 
-// withdrawOne chooses by what a group has done with the revived attempt. Missing may only mean that its receipt has expired.
+// withdrawOne chooses by what a group has done with both attempts. Missing may only mean that a receipt has expired.
 func (rp *Repairer) withdrawOne(ctx context.Context, g coordinator.Group, ofRevived participant.Status, retry, revived *coordinator.Record) error {
-	if ofRevived == participant.Committed {
-		return rp.withdraw(ctx, g, retry)
-	}
-	if ofRevived != participant.Aborted {
+	switch ofRevived {
+	case "": // the group wasn't asked, or is gone
 		return nil
+	case participant.Committed:
+		return rp.withdraw(ctx, g, retry)
 	}
 	ofRetry, err := rp.deliverTo(ctx, g, retry)
 	if err != nil {
 		return err
 	}
-	if ofRetry != participant.Aborted {
+	if ofRetry == participant.Committed {
 		return rp.withdraw(ctx, g, revived)
 	}
-	if err := rp.listRevived(ctx, g, retry, revived); err != nil {
-		return err
+	if ofRevived == participant.Aborted {
+		if err := rp.listRevived(ctx, g, retry, revived); err != nil {
+			return err
+		}
 	}
-	return rp.withdraw(ctx, g, retry)
+	canMerge, err := rp.merge(ctx, g, revived, retry)
+	switch {
+	case canMerge || err != nil || ofRevived != participant.Aborted:
+		return err
+	case ofRetry == participant.Aborted:
+		return rp.withdraw(ctx, g, retry)
+	default: // the group's own search lists the retry
+		return rp.withdraw(ctx, g, revived)
+	}
+}
+
+// merge sends a participant.Merge, if the group's format has that.
+func (rp *Repairer) merge(ctx context.Context, g coordinator.Group, first, second *coordinator.Record) (canMerge bool, err error) {
+	at, err := rp.Groups.Position(ctx, g)
+	if err != nil || at.Format < participant.WithdrawFormat {
+		return false, err
+	}
+	op := participant.Merge(driver.LossOf(first, driver.PartsIn(g, first)), driver.LossOf(second, driver.PartsIn(g, second)))
+	o, err := rp.Groups.Operate(ctx, g, op)
+	if err == nil && !o.Committed {
+		err = fmt.Errorf("group %s has not merged the attempts of %s: %s", g.Name, first.ID.Key, o.Code)
+	}
+	return true, err
 }
 
 // listRevived repeats what the delivery of the revived attempt has reported, because the group may have lost that.
@@ -109,7 +129,7 @@ func (rp *Repairer) settleElsewhere(ctx context.Context, retry *coordinator.Reco
 	return revived, nil
 }
 
-// settleLostRetry leaves only the retry listed in a group that has lost both attempts.
+// settleLostRetry leaves one attempt listed in a group that has lost both. In a format without merges, that is the retry.
 func (rp *Repairer) settleLostRetry(ctx context.Context, c *replica.Replica, own coordinator.Group, retry *coordinator.Record) error {
 	revived, err := rp.settleElsewhere(ctx, retry)
 	if revived == nil {
@@ -119,59 +139,17 @@ func (rp *Repairer) settleLostRetry(ctx context.Context, c *replica.Replica, own
 	if err != nil {
 		return err
 	}
+	wasMerged := v.Position().Format >= participant.WithdrawFormat
 	isListed := false
 	err = v.Losses(func(l participant.Loss) bool {
 		isListed = l.ID == retry.ID && l.Revision == preparedAt(own, retry)
 		return !isListed
 	})
 	v.Close()
-	if !isListed || err != nil {
+	if wasMerged || !isListed || err != nil {
 		return err
 	}
 	return rp.withdraw(ctx, own, revived)
-}
-
-// settleBeforeRepair withdraws and refuses a loss whose retry the group has committed. The coordinating group's search does
-// that too, but the loss may be listed before that search has got an answer.
-func (rp *Repairer) settleBeforeRepair(ctx context.Context, c *replica.Replica, loss participant.Loss) error {
-	commits, err := commitsOf(c, loss.ID)
-	if err != nil {
-		return err
-	}
-	for _, r := range commits {
-		first := slices.IndexFunc(r.Parts, func(p coordinator.Part) bool { return p.Group.Name == c.Group })
-		isLater := first >= 0 && r.Parts[first].PreparedAt > loss.Revision
-		if !isLater || r.Coordinator.Name != loss.Coordinator {
-			continue
-		}
-		if _, err := rp.settleElsewhere(rp.Groups.Pin(ctx), r); err != nil {
-			detail := fmt.Sprintf("the group has committed the id %q again, so the part may not be missing: %v; try again", loss.ID.Key, err)
-			return &api.Problem{Code: "unavailable", Group: c.Group, Detail: detail}
-		}
-	}
-	_, err = findLoss(ctx, c, loss.Revision)
-	return err
-}
-
-// commitsOf returns the manifests with an id that a group's receipts have.
-func commitsOf(c *replica.Replica, id entry.ID) (commits []*coordinator.Record, err error) {
-	v, err := c.State.View()
-	if err != nil {
-		return nil, err
-	}
-	defer v.Close()
-	key := []byte(id.Key)
-	scanErr := v.Receipts(func(receipt participant.Receipt) bool {
-		if len(receipt.Manifest) == 0 || !bytes.Contains(receipt.Manifest, key) { // that spares decoding most of them
-			return true
-		}
-		var r *coordinator.Record
-		if r, err = coordinator.Decode(receipt.Manifest); err == nil && r.ID == id {
-			commits = append(commits, r)
-		}
-		return err == nil
-	})
-	return commits, errors.Join(err, scanErr)
 }
 
 // preparedAt returns the revision of a group's first part, or 0.

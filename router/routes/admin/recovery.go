@@ -131,6 +131,9 @@ func (h recoveryHandlers) repair(ctx context.Context, rq *router.Request) *api.P
 	if order.Revision == 0 {
 		return api.Invalid("/revision", "give the revision of a missing part, as GET lists it")
 	}
+	if order.Again && order.Discard {
+		return api.Invalid("/again", "again applies a part: give either again or discard")
+	}
 	return rq.Reply(h.repairs.Repair(ctx, rq.Group, rq.Caller.Who(), order))
 }
 

@@ -116,14 +116,17 @@ func recoveryTable(w io.Writer, p *client.RecoveryPlan) error {
 }
 
 func groupRepair(a *cli.App) *cobra.Command {
-	var apply, discard bool
+	var apply, discard, again bool
 	c := a.RequestCommand(&cobra.Command{
 		Use:   "repair GROUP[@REVISION] [--apply | --discard]",
 		Short: "List or apply the parts that a group lost in a recovery",
 		Long: `A recovered group may lack its part of a transaction that other groups have committed.
 This command lists such parts. --apply executes them again, oldest first, with their
 original parameters, on the present data and with you as the caller. It stops at a part
-that aborts. No part is applied twice. --discard gives up one part.`,
+that aborts. No part is applied twice. --discard gives up one part.
+
+Two parts with one id are usually two attempts of one transaction, so --apply refuses the
+second. Discard it, or add --again if the other groups have executed that id twice.`,
 		Example: `  lockstep group repair us
   lockstep group repair us --apply
   lockstep group repair us@1043 --discard`,
@@ -138,8 +141,12 @@ that aborts. No part is applied twice. --discard gives up one part.`,
 				return nil, cli.Usagef("%q names no part: write GROUP@REVISION, as lockstep group repair GROUP lists it", args[0])
 			case one && apply == discard:
 				return nil, cli.Usagef("give either --apply or --discard")
+			case again && (!one || discard):
+				return nil, cli.Usagef("--again applies one part: write GROUP@REVISION --apply --again")
+			case again:
+				err = showRepaired(a)(cl.RepairAgain(ctx, group, revision))
 			case one:
-				err = repairPart(ctx, a, cl, group, revision, discard)
+				err = showRepaired(a)(cl.Repair(ctx, group, revision, discard))
 			case apply:
 				err = repairAll(ctx, a, cl, group)
 			default:
@@ -154,6 +161,7 @@ that aborts. No part is applied twice. --discard gives up one part.`,
 	})
 	c.Flags().BoolVar(&apply, "apply", false, "execute the missing parts, or the one with REVISION")
 	c.Flags().BoolVar(&discard, "discard", false, "take the part with REVISION off the list without executing it")
+	c.Flags().BoolVar(&again, "again", false, "with --apply: execute the part with REVISION even if the group has executed one with its id")
 	return c
 }
 
@@ -164,20 +172,26 @@ func repairAll(ctx context.Context, a *cli.App, cl *client.Client, group string)
 			return err
 		}
 		for _, m := range list.Missing {
-			if err := repairPart(ctx, a, cl, group, m.Revision, false); err != nil {
+			err := showRepaired(a)(cl.Repair(ctx, group, m.Revision, false))
+			if client.HasCode(err, "not_found") {
+				fmt.Fprintln(a.Err, cli.Plain(fmt.Sprintf("The part of %s is no longer missing.", m.ID)))
+			} else if err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func repairPart(ctx context.Context, a *cli.App, cl *client.Client, group string, revision uint64, discard bool) error {
-	r, err := command.Decode[api.Repaired](cl.Repair(ctx, group, revision, discard))
-	if err != nil {
+// showRepaired returns a function that prints the answer to a repair.
+func showRepaired(a *cli.App) func(json.RawMessage, error) error {
+	return func(answer json.RawMessage, err error) error {
+		r, err := command.Decode[api.Repaired](answer, err)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintln(a.Err, cli.Plain(fmt.Sprintf("The part of %s was %s at revision %d.", r.ID, r.Status, r.Revision)))
 		return err
 	}
-	_, err = fmt.Fprintln(a.Err, cli.Plain(fmt.Sprintf("The part of %s was %s at revision %d.", r.ID, r.Status, r.Revision)))
-	return err
 }
 
 func missingTable(w io.Writer, list api.MissingParts) error {

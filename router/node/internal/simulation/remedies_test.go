@@ -31,7 +31,7 @@ var remedies = []struct {
 	{command(`node remove (\w+)`), (*operator).replaceNode},
 	{command(`partition promote (\w+) NODE`), (*operator).promoteCopy},
 	{command(`partition add (\w+) NODE`), (*operator).addCopy},
-	{command(`group repair (\w+)@\d+ --apply`), (*operator).justRun},
+	{command(`group repair (\w+)@\d+ --apply`), (*operator).repairPart},
 	{command(`schedule resume (\w+)`), (*operator).justRun},
 	{command(`(cluster) resume`), (*operator).confirm},
 }
@@ -57,6 +57,15 @@ func (o *operator) followStatus() {
 
 func (o *operator) justRun(a advice) bool {
 	o.try(a.command)
+	return true
+}
+
+// repairPart discards a part that the group takes for a second attempt, as the refusal advises.
+func (o *operator) repairPart(a advice) bool {
+	discard := strings.Replace(a.command, "--apply", "--discard", 1)
+	if _, err := o.run(a.command); err != nil && strings.Contains(err.Error(), discard+", or with --apply --again") {
+		o.try(discard)
+	}
 	return true
 }
 

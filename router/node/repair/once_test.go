@@ -1,0 +1,42 @@
+package repair
+
+import (
+	"testing"
+
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
+)
+
+func TestWhichCommitsMayStandInForALoss(t *testing.T) {
+	us := coordinator.Group{Name: "us"}
+	commit := &coordinator.Record{SinceMillis: 10, Parts: []coordinator.Part{
+		{Group: us, Document: []byte("first")},
+		{Group: coordinator.Group{Name: "eu"}, Document: []byte("other")},
+		{Group: us, Document: []byte("second")},
+	}}
+	whole := participant.Decided{Status: participant.Committed, Parts: 2}
+	half := participant.Decided{Status: participant.Committed, Parts: 1}
+	loss := func(coordinating string, since int64, documents ...string) participant.Loss {
+		l := participant.Loss{Coordinator: coordinating, SinceMillis: since}
+		for _, d := range documents {
+			l.Documents = append(l.Documents, []byte(d))
+		}
+		return l
+	}
+	for name, c := range map[string]struct {
+		decided participant.Decided
+		loss    participant.Loss
+		want    bool
+	}{
+		"an aborted one":                {participant.Decided{Status: participant.Aborted}, loss("eu", 5, "first", "second"), false},
+		"a whole one":                   {whole, loss("eu", 5, "first", "second"), true},
+		"half of another attempt":       {half, loss("eu", 5, "first", "second"), true},
+		"half of the same, adopted":     {half, loss("eu", 20, "second"), false},
+		"the coordinator's later use":   {whole, loss("us", 5, "first", "second"), false},
+		"the coordinator's earlier one": {whole, loss("us", 20, "first", "second"), true},
+	} {
+		if got := mayStandIn("us", commit, c.decided, c.loss); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
