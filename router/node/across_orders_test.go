@@ -10,6 +10,8 @@ import (
 	"lockstep/engine/across/participant"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/router/node/repair"
 )
 
 // twoAttempts is a payment from asia to us. Its coordinator eu has the first attempt, and asia has the retry.
@@ -35,8 +37,8 @@ var retryFates = map[string]func(*revival) *coordinator.Record{
 	},
 }
 
-func newTwoAttempts(t *testing.T, fate string) twoAttempts {
-	v := newRevival(t, "asia")
+func newTwoAttempts(t *testing.T, fate string, change ...func(*node.Config)) twoAttempts {
+	v := newRevival(t, "asia", change...)
 	v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
 	v.reviveCommit()
 	return twoAttempts{v, retryFates[fate](v)}
@@ -94,6 +96,19 @@ func TestSlowTwoAttemptsCountOnceInEveryOrder(t *testing.T) {
 				v.isPaidOnce("asia")
 			})
 		}
+	}
+}
+
+func TestSlowTwoAttemptsCountOnceAfterTheSearchesOfAnEarlierFormat(t *testing.T) {
+	for fate := range retryFates {
+		simulateCase(t, fate, func(t *testing.T) {
+			v := newTwoAttempts(t, fate, func(c *node.Config) { node.KnowFormat(c, participant.WithdrawFormat-1) })
+			for _, step := range []string{"recovery", "return", "oldest"} {
+				settlingSteps[step](v)
+			}
+			v.lacksNothing("in the end")
+			v.isPaidOnce("asia")
+		})
 	}
 }
 
@@ -157,6 +172,25 @@ func TestSlowARetryIsNotRepairedWhereTheRevivedAttemptHasRun(t *testing.T) {
 
 		v.recover()
 		v.lacksNothing("after the search")
+		v.isPaidOnce("asia")
+	})
+}
+
+// An outvoted copy's group uses revisions again, so the retry may have the lower one.
+func TestSlowTwoAttemptsAreOneLossWhateverTheirRevisions(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		v := newRevival(t, "asia")
+		v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
+		v.reviveCommit()
+		retry := v.prepareRetry("us")
+		retry.Parts[1].PreparedAt = v.record.Parts[1].PreparedAt - 1
+		v.tell("asia", retry.Decision().Operation())
+		shared := retry.Parts[1].PreparedAt - 1
+		former := repair.Outvoted{Shared: shared, After: shared, Last: shared + 2, Attempts: []string{retry.Attempt}}
+		if err := v.n1.SearchOutvoted(t.Context(), "us", former); err != nil {
+			t.Fatal(err)
+		}
+		v.repair("us")
 		v.isPaidOnce("asia")
 	})
 }

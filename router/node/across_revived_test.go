@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
+	"lockstep/router/node"
 	"lockstep/router/node/repair"
 )
 
@@ -25,8 +26,8 @@ type revival struct {
 }
 
 // newRevival holds a payment from a group to us.
-func newRevival(t *testing.T, payer string) *revival {
-	nodes := cluster(t, 3, 0)
+func newRevival(t *testing.T, payer string, change ...func(*node.Config)) *revival {
+	nodes := cluster(t, 3, 0, change...)
 	v := &revival{t: t, n1: nodes[0], n3: nodes[2]}
 	v.n1.createBank("eu", `"n1", "n3"`, "a")
 	v.n1.createBank("us", `"n1"`, "a")

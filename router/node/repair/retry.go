@@ -41,7 +41,8 @@ func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator
 			return false, err
 		}
 	}
-	return true, rp.rememberRetry(ctx, retry)
+	// Otherwise a search would list the retry there when the receipts of the aborts have expired.
+	return true, rp.withdrawLost(ctx, retry.Coordinator, retry)
 }
 
 // withdrawOne chooses by what a group has done with both attempts. Missing may only mean that a receipt has expired.
@@ -56,10 +57,12 @@ func (rp *Repairer) withdrawOne(ctx context.Context, g coordinator.Group, ofRevi
 	if err != nil {
 		return err
 	}
-	if ofRetry == participant.Committed {
+	switch {
+	case ofRetry == participant.Committed && ofRevived == participant.Aborted:
 		return rp.withdraw(ctx, g, revived)
-	}
-	if ofRevived == participant.Aborted {
+	case ofRetry == participant.Committed:
+		return rp.withdrawLost(ctx, g, revived)
+	case ofRevived == participant.Aborted:
 		if err := rp.listRevived(ctx, g, retry, revived); err != nil {
 			return err
 		}
@@ -104,14 +107,14 @@ func (rp *Repairer) listRevived(ctx context.Context, g coordinator.Group, retry,
 	return err
 }
 
-// rememberRetry keeps a search from listing the retry in the coordinating group when the receipts of the aborts
-// have expired. An earlier format could only discard by a revision, which that group may have used again.
-func (rp *Repairer) rememberRetry(ctx context.Context, retry *coordinator.Record) error {
-	at, err := rp.Groups.Position(ctx, retry.Coordinator)
+// withdrawLost withdraws an attempt that a group has lost. It does nothing in an earlier format, which could only
+// discard by a revision that the group may have used again.
+func (rp *Repairer) withdrawLost(ctx context.Context, g coordinator.Group, r *coordinator.Record) error {
+	at, err := rp.Groups.Position(ctx, g)
 	if err != nil || at.Format < participant.WithdrawFormat {
 		return err
 	}
-	return rp.withdraw(ctx, retry.Coordinator, retry)
+	return rp.withdraw(ctx, g, r)
 }
 
 // settleElsewhere is settleRetry for a group that doesn't coordinate the commit. It returns the revived attempt, or nil.
@@ -135,18 +138,20 @@ func (rp *Repairer) settleLostRetry(ctx context.Context, c *replica.Replica, own
 	if revived == nil {
 		return err
 	}
+	if canMerge, err := rp.merge(ctx, own, revived, retry); canMerge || err != nil {
+		return err
+	}
 	v, err := freshView(ctx, c)
 	if err != nil {
 		return err
 	}
-	wasMerged := v.Position().Format >= participant.WithdrawFormat
 	isListed := false
 	err = v.Losses(func(l participant.Loss) bool {
 		isListed = l.ID == retry.ID && l.Revision == preparedAt(own, retry)
 		return !isListed
 	})
 	v.Close()
-	if wasMerged || !isListed || err != nil {
+	if !isListed || err != nil {
 		return err
 	}
 	return rp.withdraw(ctx, own, revived)
