@@ -118,14 +118,16 @@ func withdrawLoss(records overlayRecords, l participant.Loss, mark string) error
 
 func mergeLosses(records overlayRecords, first, second participant.Loss, format uint32) error {
 	firstMark, secondMark := lossMark(first, format), lossMark(second, format)
-	_, ofFirst, err := fateOfLoss(records, first, firstMark)
+	firstPlace, ofFirst, err := fateOfLoss(records, first, firstMark)
 	if err != nil {
 		return err
 	}
-	_, ofSecond, err := fateOfLoss(records, second, secondMark)
+	secondPlace, ofSecond, err := fateOfLoss(records, second, secondMark)
 	switch {
 	case err != nil || max(ofFirst, ofSecond) < lossListed:
 		return err
+	case firstPlace == secondPlace: // one loss stands for both
+		return nil
 	case ofFirst >= ofSecond:
 		return withdrawLoss(records, second, secondMark)
 	default:

@@ -57,3 +57,16 @@ func TestALossOfAnOlderFormatStandsForItsRevision(t *testing.T) {
 	l.reportLoss("fourth", 6)
 	l.wantLosses("third@6", "first@7", "fourth@8")
 }
+
+// The first attempt's revision belongs to another loss, so it takes that of the second attempt.
+func TestAMergeKeepsALossThatStandsForBothAttempts(t *testing.T) {
+	l := newLab(t, engine.FormatTenants, fenceSchema)
+	l.reportLoss("other", 7)
+	l.reportLoss("twice", 7)
+	l.reportLoss("twice", 8)
+	first := participant.Loss{Revision: 7, ID: entry.ID{Key: "twice"}, Coordinator: "other"}
+	second := first
+	second.Revision++
+	l.must(l.run("", participant.Merge(first, second)))
+	l.wantLosses("other@7", "twice@8")
+}

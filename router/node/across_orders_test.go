@@ -176,21 +176,25 @@ func TestSlowARetryIsNotRepairedWhereTheRevivedAttemptHasRun(t *testing.T) {
 	})
 }
 
-// An outvoted copy's group uses revisions again, so the retry may have the lower one.
+// An outvoted copy's group uses revisions again, so the retry may have the same one, or a lower one.
 func TestSlowTwoAttemptsAreOneLossWhateverTheirRevisions(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		v := newRevival(t, "asia")
-		v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
-		v.reviveCommit()
-		retry := v.prepareRetry("us")
-		retry.Parts[1].PreparedAt = v.record.Parts[1].PreparedAt - 1
-		v.tell("asia", retry.Decision().Operation())
-		shared := retry.Parts[1].PreparedAt - 1
-		former := repair.Outvoted{Shared: shared, After: shared, Last: shared + 2, Attempts: []string{retry.Attempt}}
-		if err := v.n1.SearchOutvoted(t.Context(), "us", former); err != nil {
-			t.Fatal(err)
+	for _, format := range []uint32{participant.WithdrawFormat - 1, participant.WithdrawFormat} {
+		for lower := range uint64(2) {
+			simulateCase(t, fmt.Sprintf("format %d, lower by %d", format, lower), func(t *testing.T) {
+				v := newRevival(t, "asia", func(c *node.Config) { node.KnowFormat(c, format) })
+				v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
+				v.reviveCommit()
+				retry := v.prepareRetry("us")
+				retry.Parts[1].PreparedAt = v.record.Parts[1].PreparedAt - lower
+				v.tell("asia", retry.Decision().Operation())
+				shared := retry.Parts[1].PreparedAt - 1
+				former := repair.Outvoted{Shared: shared, After: shared, Last: shared + 2, Attempts: []string{retry.Attempt}}
+				if err := v.n1.SearchOutvoted(t.Context(), "us", former); err != nil {
+					t.Fatal(err)
+				}
+				v.repair("us")
+				v.isPaidOnce("asia")
+			})
 		}
-		v.repair("us")
-		v.isPaidOnce("asia")
-	})
+	}
 }

@@ -135,7 +135,7 @@ func (rp *Repairer) settleElsewhere(ctx context.Context, retry *coordinator.Reco
 // settleLostRetry leaves one attempt listed in a group that has lost both. In a format without merges, that is the retry.
 func (rp *Repairer) settleLostRetry(ctx context.Context, c *replica.Replica, own coordinator.Group, retry *coordinator.Record) error {
 	revived, err := rp.settleElsewhere(ctx, retry)
-	if revived == nil {
+	if revived == nil || preparedAt(own, revived) == preparedAt(own, retry) { // with one revision, they are one loss
 		return err
 	}
 	if canMerge, err := rp.merge(ctx, own, revived, retry); canMerge || err != nil {
