@@ -93,6 +93,7 @@ func (n *Node) acrossSubject() subject.Subject {
 			repair.OpManifests:  n.repairer.Answer,
 			repair.OpUnfinished: n.repairer.Answer,
 			repair.OpOutvoted:   n.repairer.Answer,
+			repair.OpExecutions: n.repairer.Answer,
 		},
 		Run:          n.across.Maintain,
 		OnReplica:    n.repairer.Watch,

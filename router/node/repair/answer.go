@@ -11,7 +11,6 @@ import (
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
-	"lockstep/router/api"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 )
@@ -30,15 +29,18 @@ const (
 	OpManifests  = "manifests"
 	OpUnfinished = "unfinished"
 	OpOutvoted   = "outvoted parts"
+	OpExecutions = "executions"
 )
 
 // Answer answers another node's question.
 func (rp *Repairer) Answer(ctx context.Context, q remote.Question) (any, error) {
-	if q.Op == OpUnfinished {
+	switch q.Op {
+	case OpUnfinished:
 		return rp.unfinished(ctx, q.Group)
-	}
-	if q.Op == OpOutvoted {
+	case OpOutvoted:
 		return rp.answerOutvoted(ctx, q)
+	case OpExecutions:
+		return rp.answerExecutions(ctx, q)
 	}
 	var in inquiry
 	if err := json.Unmarshal([]byte(q.Document), &in); err != nil {
@@ -146,12 +148,9 @@ func (rp *Repairer) askAnyCopy(ctx context.Context, group string, in inquiry) (p
 }
 
 func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p page, err error) {
-	c, err := rp.local(group)
+	c, err := rp.localShard(group, in.Shard)
 	if err != nil {
 		return p, err
-	}
-	if in.Shard != 0 && in.Shard != c.Shard { // after this code, the sender asks another node
-		return p, &api.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is from another incarnation"}
 	}
 	p.Shard = c.Shard
 	// A new incarnation stops the recovered group's own attempts. Those of an outvoted copy's time have ended long ago.

@@ -157,7 +157,8 @@ func findLoss(ctx context.Context, c *replica.Replica, revision uint64) (found p
 }
 
 func notMissing(group string, revision uint64) error {
-	return &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no part with revision %d is missing; it may be repaired already, or another attempt stands for it: see lockstep group repair %s", revision, group)}
+	const format = "no part with revision %d is missing; it may be repaired already, or another attempt stands for it: see lockstep group repair %s"
+	return &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf(format, revision, group)}
 }
 
 // prepareAgain prepares the lost documents under a new attempt, and returns their results.

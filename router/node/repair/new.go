@@ -50,6 +50,15 @@ func (rp *Repairer) local(group string) (*replica.Replica, error) {
 	return nil, &api.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is not open"}
 }
 
+// localShard is local for a question that names a shard. 0 stands for any.
+func (rp *Repairer) localShard(group string, shard uint64) (*replica.Replica, error) {
+	c, err := rp.local(group)
+	if err == nil && shard != 0 && shard != c.Shard { // after this code, the sender asks another node
+		return nil, &api.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is from another incarnation"}
+	}
+	return c, err
+}
+
 // freshView returns a view with every acknowledged transaction. The caller closes it.
 func freshView(ctx context.Context, c *replica.Replica) (*partition.View, error) {
 	if err := c.CatchUp(ctx); err != nil {

@@ -33,10 +33,13 @@ func (rp *Repairer) checkOtherAttempts(ctx context.Context, c *replica.Replica, 
 	if _, err := findLoss(ctx, c, loss.Revision); err != nil {
 		return err
 	}
-	if others.mayStandIn {
-		return hasOtherAttempt(c.Group, loss)
+	if others.executed == 0 {
+		return nil
 	}
-	return nil
+	if isBehind, err := rp.isBehind(ctx, c.Group, loss, others); isBehind || err != nil {
+		return err
+	}
+	return hasOtherAttempt(c.Group, loss)
 }
 
 // settleIfLater withdraws a loss if a commit turns out to be its retry.
@@ -61,8 +64,20 @@ func hasOtherAttempt(group string, loss participant.Loss) error {
 // otherAttempts is what a group knows of the other attempts with a loss's id.
 type otherAttempts struct {
 	commits     []*coordinator.Record // the manifests in its receipts
-	mayStandIn  bool                  // the group has executed one of them, perhaps instead of the loss
+	executed    int                   // how many of them the group has executed, perhaps instead of the loss
 	isUndecided bool
+}
+
+// groupsBesides returns the names of the other groups that have a part in one of the commits.
+func (o otherAttempts) groupsBesides(own string) (names []string) {
+	for _, r := range o.commits {
+		for _, p := range r.Parts {
+			if p.Group.Name != own && !slices.Contains(names, p.Group.Name) {
+				names = append(names, p.Group.Name)
+			}
+		}
+	}
+	return names
 }
 
 func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAttempts, err error) {
@@ -88,7 +103,9 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 		}
 		if r.ID == loss.ID && r.Coordinator.Name == loss.Coordinator {
 			others.commits = append(others.commits, r)
-			others.mayStandIn = others.mayStandIn || mayStandIn(c.Group, r, receipt.Decided, loss)
+			if mayStandIn(c.Group, r, receipt.Decided, loss) {
+				others.executed++
+			}
 		}
 		return true
 	})
@@ -103,9 +120,7 @@ func mayStandIn(group string, r *coordinator.Record, decided participant.Decided
 	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group.Name != group })
 	rest := driver.LossOf(r, own[min(decided.Parts, len(own)):])
 	isOwnRest := len(rest.Documents) > 0 && slices.EqualFunc(rest.Documents, loss.Documents, bytes.Equal)
-	// A coordinating group that had lost a commit has taken its id for a new one. Then the others have executed both.
-	isSecondUse := loss.Coordinator == group && r.SinceMillis > loss.SinceMillis
-	return !isOwnRest && !isSecondUse
+	return !isOwnRest
 }
 
 // isAttemptOf is false for the attempts of repairs, whose notes name no parts.

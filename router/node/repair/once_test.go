@@ -32,7 +32,7 @@ func TestWhichCommitsMayStandInForALoss(t *testing.T) {
 		"a whole one":                   {whole, loss("eu", 5, "first", "second"), true},
 		"half of another attempt":       {half, loss("eu", 5, "first", "second"), true},
 		"half of the same, adopted":     {half, loss("eu", 20, "second"), false},
-		"the coordinator's later use":   {whole, loss("us", 5, "first", "second"), false},
+		"the coordinator's later use":   {whole, loss("us", 5, "first", "second"), true},
 		"the coordinator's earlier one": {whole, loss("us", 20, "first", "second"), true},
 	} {
 		if got := mayStandIn("us", commit, c.decided, c.loss); got != c.want {
