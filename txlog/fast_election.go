@@ -52,8 +52,10 @@ func (g *Group) campaignEarly(lost LeaderEvent) {
 		}
 		select {
 		case <-wait.C:
-			g.host.log().Info("the leader's process is gone; starting an election", "group", g.id, "leader", lost.Leader)
-			g.host.transport.campaign(g.id, g.replica, lost.Replica, at.Term)
+			if !g.hasVotedAfter(lost.Term) {
+				g.host.log().Info("the leader's process is gone; starting an election", "group", g.id, "leader", lost.Leader)
+				g.host.transport.campaign(g.id, g.replica, lost.Replica, at.Term)
+			}
 			g.tickFaster(lost)
 			return
 		case <-changed:
@@ -61,6 +63,13 @@ func (g *Group) campaignEarly(lost LeaderEvent) {
 			return
 		}
 	}
+}
+
+// hasVotedAfter reports whether this replica backs a candidate of a later term. That one has probably won, and only its
+// first message is late. Another election would depose it.
+func (g *Group) hasVotedAfter(term uint64) bool {
+	state := g.host.store.state(g.id, g.replica)
+	return state.Term > term && state.Vote != 0
 }
 
 // tickFaster lets this replica's clock run twice as fast until there is a leader. An election can

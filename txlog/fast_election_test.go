@@ -42,23 +42,34 @@ func TestTheClockRunsFasterUntilThereIsALeader(t *testing.T) {
 
 // The invented TimeoutNow and its repeats keep their term, so they can't depose the leader of a later one.
 func TestFollowersOfAKilledLeaderCampaignInTurn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h, began := hostOf(2), time.Now()
-		h.registry = withVoters(1, 2, 3)
-		h.cfg.defaults()
-		var asked []time.Duration
-		h.transport = &transport{ctx: t.Context(), messages: func(b raftpb.MessageBatch) {
-			if m := b.Requests[0]; m.Type == raftpb.TimeoutNow && m.Term == 4 && m.From == 3 && m.To == 2 {
-				asked = append(asked, time.Since(began))
+	const inTurn = "[25ms 26ms 28ms 32ms 40ms 56ms]"
+	for name, c := range map[string]struct {
+		state raftpb.State
+		want  string
+	}{
+		"has heard nothing":       {raftpb.State{Term: 4, Vote: 3}, inTurn},
+		"has refused the first":   {raftpb.State{Term: 5}, inTurn},
+		"has voted for the first": {raftpb.State{Term: 5, Vote: 1}, "[]"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h, began := hostOf(2), time.Now()
+			h.registry = withVoters(1, 2, 3)
+			h.store = &logStore{replicas: map[replicaKey]*hardState{{1, 2}: {written: c.state}}}
+			h.cfg.defaults()
+			var asked []time.Duration
+			h.transport = &transport{ctx: t.Context(), messages: func(b raftpb.MessageBatch) {
+				if m := b.Requests[0]; m.Type == raftpb.TimeoutNow && m.Term == c.state.Term && m.From == 3 && m.To == 2 {
+					asked = append(asked, time.Since(began))
+				}
+			}}
+			g := h.groups[1]
+			g.leaders = &leaderFeed{now: LeaderEvent{Term: c.state.Term}}
+			g.waiters.Add(1)
+			g.campaignEarly(LeaderEvent{Replica: 3, Term: 4})
+			h.transport.serving.Wait()
+			if got := fmt.Sprint(asked); got != c.want {
+				t.Errorf("the second follower %s, and is asked after %s, want %s", name, got, c.want)
 			}
-		}}
-		g, lost := h.groups[1], LeaderEvent{Replica: 3, Term: 4}
-		g.leaders = &leaderFeed{now: lost}
-		g.waiters.Add(1)
-		g.campaignEarly(lost)
-		h.transport.serving.Wait()
-		if got, want := fmt.Sprint(asked), "[25ms 26ms 28ms 32ms 40ms 56ms]"; got != want {
-			t.Errorf("the second follower is asked after %s, want %s", got, want)
-		}
-	})
+		})
+	}
 }
