@@ -12,7 +12,7 @@
 //     Time without a majority doesn't count, and a new leader begins again.
 //  4. If several nodes with copies are silent, and they exceed a third of their site, nothing begins there. The
 //     network may be split. That time doesn't count either.
-//  5. A group has one move at a time, and so has a target. So has a busy node, unless a lost copy has waited too long.
+//  5. A group has one move at a time, and so has a target. So has a busy node, unless a copy is small or has waited too long.
 //  6. A target has answered for a minute, meets require, and has twice the copy's size free above its reserve.
 //  7. Under heal, a group's votes never span fewer zones afterwards. Under balance, a lost copy or a require may cost
 //     a zone if no other node is left. The copy moves back when it can.

@@ -104,7 +104,7 @@ func (p *planner) replace(g *Group, lost *Copy) Step {
 		halt.Do = "" // it holds nothing back yet
 	}
 	var load Obstacle
-	if !isOverdue {
+	if !isOverdue && !g.isSmall() {
 		load = p.loadObstacle(g, c.to)
 	}
 	s := Step{Group: g.Name, From: lost.Node, To: c.to, Cause: api.CauseHeal, Reason: lost.Node + " is silent", Question: c.question}
@@ -130,6 +130,8 @@ func (p *planner) loadObstacle(g *Group, to string) Obstacle {
 	}
 	return Obstacle{}
 }
+
+func (g *Group) isSmall() bool { return g.Bytes < smallBytes }
 
 // groupObstacle says why the members of a group must not change now.
 func (p *planner) groupObstacle(g *Group) Obstacle {

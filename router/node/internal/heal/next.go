@@ -117,6 +117,9 @@ func (p *planner) take(g *Group, s Step) {
 
 // involve notes the nodes that work for a move.
 func (p *planner) involve(g *Group, target string) {
+	if g.isSmall() {
+		return
+	}
 	p.involved[target] = true
 	for _, o := range g.Copies {
 		p.involved[o.Node] = true

@@ -70,6 +70,8 @@ func (w *world) change(t *testing.T, words []string) {
 		g.Copies = append(g.Copies, Copy{Node: args[2], Kind: api.KindData, Joining: true, Replaces: args[1]})
 	case "large": // GROUP
 		w.group(args[0]).Bytes = 30 * gib
+	case "small":
+		w.group(args[0]).Bytes = 1 << 20
 	case "remove": // GROUP NODE
 		w.group(args[0]).on(args[1]).Leaving = true
 	case "halt":

@@ -18,8 +18,11 @@ const (
 	steadyTime = time.Minute
 	// restTime is how long a group avoids a node after a cancelled move, or after leaving it.
 	restTime = time.Hour
-	// busyCPU is the share of its processors above which a node is busy.
-	busyCPU = 0.9
+	// busyCPU is the share of its processors above which a node is busy. A node at its peak rate often stays
+	// below 0.9, because it also waits for its disk.
+	busyCPU = 0.7
+	// smallBytes is the size below which a copy moves in a moment, so that clients don't notice it.
+	smallBytes = 4 << 20
 	// busyTime is how long a lost copy waits for other moves. Then it ignores the load, and takes the next best node
 	// if the best one still receives a copy.
 	busyTime = 10 * time.Minute
