@@ -44,8 +44,8 @@ type eventQueueOf struct {
 	done    chan struct{}
 	once    sync.Once
 	dropped atomic.Uint64
-	changes atomic.Uint64 // changes of members of any group
-	changed chan struct{} // signals such a change; capacity 1
+	changes [changeCounters]atomic.Uint64 // see changesOf
+	changed chan struct{}                 // signals a change of members in any group; capacity 1
 }
 
 var _ raftio.ISystemEventListener = (*eventQueueOf)(nil)
@@ -106,8 +106,16 @@ func (q *eventQueueOf) LogCompacted(i raftio.EntryInfo) {
 	q.post(Event{Kind: LogCompacted, Shard: i.ShardID, Replica: i.ReplicaID, Index: i.Index})
 }
 
+// changeCounters is more than the groups of a usual node. Groups that share a counter only read their members more often.
+const changeCounters = 256
+
+// changesOf returns a counter that rises with each change of a group's members.
+func (q *eventQueueOf) changesOf(shard uint64) *atomic.Uint64 {
+	return &q.changes[shard%changeCounters]
+}
+
 func (q *eventQueueOf) MembershipChanged(i raftio.NodeInfo) {
-	q.changes.Add(1)
+	q.changesOf(i.ShardID).Add(1)
 	select {
 	case q.changed <- struct{}{}:
 	default:

@@ -10,7 +10,7 @@ import (
 // knownVoters caches the members that a replica knows from its own log.
 type knownVoters struct {
 	mu      sync.Mutex
-	changes uint64 // value of eventQueueOf.changes when it was read
+	changes uint64 // value of eventQueueOf.changesOf when it was read
 	voters  []uint64
 	version uint64
 }
@@ -19,7 +19,7 @@ type knownVoters struct {
 // majority, unlike Members. version is Membership.Version, 0 if the replica hasn't joined yet. If
 // replicas disagree, the highest version is the latest.
 func (g *Group) KnownVoters() (voters []uint64, version uint64) {
-	k, changes := &g.known, g.host.events.changes.Load()
+	k, changes := &g.known, g.host.events.changesOf(g.id).Load()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.version != 0 && k.changes == changes {

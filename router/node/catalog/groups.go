@@ -30,12 +30,37 @@ type Group struct {
 	// RawSettings is the JSON that the user gave. See Settings.
 	RawSettings []byte
 	Revision    uint64 // the revision that wrote the row
+
+	parsed *parsedSettings // nil in a group that Read has not made
+}
+
+// parsedSettings is shared by the groups of a catalog that have the same settings.
+type parsedSettings struct {
+	raw string
+	settings.Settings
 }
 
 // Settings returns the group's settings, with defaults. They were validated when they were written.
+// Their folders and windows are shared, so callers must not change those.
 func (g *Group) Settings() settings.Settings {
+	if g.parsed != nil && g.parsed.raw == string(g.RawSettings) {
+		return g.parsed.Settings
+	}
 	s, _ := settings.Parse(g.RawSettings)
 	return s
+}
+
+// parseSettings spares that work to the loops that look at each group, several times a second.
+func (c *Catalog) parseSettings() {
+	known := map[string]*parsedSettings{}
+	for i := range c.Groups {
+		g := &c.Groups[i]
+		raw := string(g.RawSettings)
+		if known[raw] == nil {
+			known[raw] = &parsedSettings{raw, g.Settings()}
+		}
+		g.parsed = known[raw]
+	}
 }
 
 // Recorded is what a recording stores of a group besides its state.

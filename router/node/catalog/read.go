@@ -44,6 +44,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 	for i := range c.Groups {
 		c.deriveFirstMembers(&c.Groups[i])
 	}
+	c.parseSettings()
 	c.buildDirectory()
 	c.addTaskCallers()
 	c.buildIndex()

@@ -2,6 +2,7 @@ package mover
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +29,8 @@ const (
 	roundEvery = time.Second
 	// restFactor keeps a busy catalog from making the decisions take over 5% of a core.
 	restFactor = 20
+	// healingRestFactor allows 25% while copies are replaced. Each of them waits for a decision, which takes longer with more groups.
+	healingRestFactor = 3
 )
 
 // Deps has the other parts that this package uses.
@@ -59,6 +62,19 @@ type lead struct {
 	took        time.Duration // to decide on them
 }
 
+// pause returns the least time until the next decision.
+func (l lead) pause() time.Duration {
+	rest := restFactor * l.took
+	if slices.ContainsFunc(l.moves, replacesLostCopy) {
+		rest = healingRestFactor * l.took
+	}
+	return min(max(rest, timing.Poll), roundEvery)
+}
+
+func replacesLostCopy(m api.Move) bool {
+	return m.Cause == api.CauseHeal && (m.Status == api.MoveNext || m.Status == api.MoveRunning)
+}
+
 // New returns the node's service.
 func New(d Deps) *Service { return &Service{Deps: d, ended: newEndedCounter()} }
 
@@ -87,7 +103,7 @@ func (s *Service) step(ctx context.Context, cat *catalog.Catalog) {
 	if err := s.round(ctx, sys, cat); err != nil && ctx.Err() == nil {
 		s.Self.Log.Info("could not begin or end a move yet; retrying", "reason", err)
 	}
-	pause := min(max(restFactor*s.currentLead().took, timing.Poll), roundEvery)
+	pause := s.currentLead().pause()
 	process.Sleep(ctx, pause)
 	ctx, cancel := context.WithTimeout(ctx, roundEvery-pause)
 	defer cancel()
