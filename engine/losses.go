@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/keyspace"
@@ -32,8 +33,16 @@ func reportedKey(revision uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{keyspace.Parts, 'k'}, revision)
 }
 
-// appliedKey holds the lossKey of the last loss with a mark that a repair has applied.
+// appliedKey holds the lossKey of each loss with a mark that a repair has applied, one after the other.
 func appliedKey(mark string) []byte { return append([]byte{keyspace.Parts, 'a'}, mark...) }
+
+// appliedRevisions decodes the value of an appliedKey.
+func appliedRevisions(stored []byte) (revisions []uint64) {
+	for key := range slices.Chunk(stored, len(lossKey(0))) {
+		revisions = append(revisions, binary.BigEndian.Uint64(key[len(lossesPrefix()):]))
+	}
+	return revisions
+}
 
 // runLoss executes the operations that follow a recovery. The error may be a *program.Abort.
 func (e *executor) runLoss(name string) error {
@@ -152,7 +161,7 @@ func fateOfLoss(records record.Source, l participant.Loss, mark string) (revisio
 		return revision, lossUnreported, err
 	}
 	applied, err := records.Get(appliedKey(mark))
-	if err != nil || bytes.Equal(applied, lossKey(revision)) {
+	if err != nil || slices.Contains(appliedRevisions(applied), revision) {
 		return revision, lossApplied, err
 	}
 	stored, err := records.Get(lossKey(revision))
@@ -212,7 +221,7 @@ func (e *executor) noteApplied(listed []byte, rule repairRule) error {
 	if earlier != nil && rule == oncePerID {
 		return partAbort(participant.CodeIDRepaired, "a repair has applied another part with this id")
 	}
-	records.Set(key, lossKey(l.Revision))
+	records.Set(key, slices.Concat(earlier, lossKey(l.Revision)))
 	return nil
 }
 
@@ -230,6 +239,12 @@ func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
 func (v *View) WasReported(l participant.Loss) (bool, error) {
 	_, wasReported, err := placeOf(v.Records(), l.Revision, lossMark(l, v.pos.Format))
 	return wasReported, err
+}
+
+// TimesRepaired returns how many parts with a loss's id repairs have applied. Earlier formats don't remember that.
+func (v *View) TimesRepaired(l participant.Loss) (int, error) {
+	stored, err := v.Records().Get(appliedKey(lossMark(l, v.pos.Format)))
+	return len(appliedRevisions(stored)), err
 }
 
 // Searched returns the incarnation before which all losses have been reported.

@@ -1373,7 +1373,7 @@ paths:
               properties:
                 revision: {type: integer, format: int64}
                 discard: {type: boolean}
-                again: {type: boolean, description: 'Apply the part even if the group has executed another one with its id. Otherwise the answer is then `in_doubt`.'}
+                again: {type: boolean, description: 'Apply the part even if the group has executed another one with its id. Otherwise the group compares with the others, and may answer `in_doubt`.'}
       responses:
         '200':
           description: The part is no longer missing

@@ -1,10 +1,14 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/router/api"
 	"lockstep/router/node/remote"
@@ -20,20 +24,45 @@ type executionsQuery struct {
 	Shard uint64 `json:"shard"`
 }
 
-// isBehind reports whether another group has executed a loss's id more often than this one.
-func (rp *Repairer) isBehind(ctx context.Context, group string, loss participant.Loss, own otherAttempts) (bool, error) {
+// compareExecutions refuses a further part with an id, unless another group has executed that id more often.
+func (rp *Repairer) compareExecutions(ctx context.Context, group string, loss participant.Loss, own otherAttempts) error {
+	here := own.standIns + own.repaired
+	if here == 0 {
+		return nil
+	}
+	refuse := func(code, advice string) error {
+		detail := fmt.Sprintf("the group has executed another part with the id %q, %s", loss.ID.Key, advice)
+		return &api.Problem{Code: code, Group: group, Detail: detail}
+	}
+	command := fmt.Sprintf("lockstep group repair %s@%d", group, loss.Revision)
 	var unanswered error
-	for _, other := range own.groupsBesides(group) {
-		executed, err := rp.askExecutions(ctx, other, loss)
-		if err != nil {
-			const format = "the group has executed another part with the id %q, so it must compare with group %s: %v; " +
-				"try again, or add --again if that group has executed the id twice"
-			unanswered = &api.Problem{Code: "unavailable", Group: group, Detail: fmt.Sprintf(format, loss.ID.Key, other, err)}
-		} else if executed > own.executed {
-			return true, nil
+	for _, other := range groupsToCompare(group, loss, own.commits) {
+		there, err := rp.askExecutions(ctx, other, loss)
+		switch {
+		case err != nil:
+			const format = "so it must compare with group %s: %v; try again, or compare their data yourself and use --discard or --again"
+			unanswered = refuse("unavailable", fmt.Sprintf(format, other, err))
+		case there > here && own.repaired == 0:
+			return nil
+		case there > here: // the log takes a second repair only from an operator who insists
+			return refuse("in_doubt", fmt.Sprintf("but group %s has executed that id %d times: run %s --apply --again", other, there, command))
 		}
 	}
-	return false, unanswered
+	const format = "and no other group remembers more of them: run %s --discard; " +
+		"if the id is older than their key_retention, check their data first, and use --apply --again if they have more"
+	return cmp.Or(unanswered, refuse("in_doubt", fmt.Sprintf(format, command)))
+}
+
+// groupsToCompare returns the other groups that are known to take part in a loss's transaction.
+func groupsToCompare(own string, loss participant.Loss, commits []*coordinator.Record) []string {
+	names := map[string]bool{loss.Coordinator: true}
+	for _, r := range commits {
+		for _, p := range r.Parts {
+			names[p.Group.Name] = true
+		}
+	}
+	delete(names, own)
+	return slices.Sorted(maps.Keys(names))
 }
 
 // askExecutions returns 0 for a deleted group.
@@ -72,5 +101,5 @@ func (rp *Repairer) executions(ctx context.Context, group string, query executio
 	if err == nil && attempts.isUndecided {
 		err = &api.Problem{Code: "unavailable", Group: group, Detail: "an attempt with this id is undecided there"}
 	}
-	return attempts.executed, err
+	return attempts.whole + attempts.repaired, err // an attempt with a lost part counts through its repair
 }

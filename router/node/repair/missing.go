@@ -129,11 +129,9 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 	}
 	o, err := c.Operate(ctx, op)
 	switch o.Code {
-	case participant.CodeIDRepaired:
-		return done, hasOtherAttempt(group, loss)
 	case participant.CodeRepaired:
 		return done, notMissing(group, loss.Revision)
-	case participant.CodeDecided:
+	case participant.CodeDecided, participant.CodeIDRepaired: // the next try counts the other repair
 		return done, &api.Problem{Code: "unavailable", Group: group, Detail: o.Message + ": try again"}
 	}
 	done.Revision = o.Revision

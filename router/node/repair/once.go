@@ -33,13 +33,7 @@ func (rp *Repairer) checkOtherAttempts(ctx context.Context, c *replica.Replica, 
 	if _, err := findLoss(ctx, c, loss.Revision); err != nil {
 		return err
 	}
-	if others.executed == 0 {
-		return nil
-	}
-	if isBehind, err := rp.isBehind(ctx, c.Group, loss, others); isBehind || err != nil {
-		return err
-	}
-	return hasOtherAttempt(c.Group, loss)
+	return rp.compareExecutions(ctx, c.Group, loss, others)
 }
 
 // settleIfLater withdraws a loss if a commit turns out to be its retry.
@@ -55,29 +49,13 @@ func (rp *Repairer) settleIfLater(ctx context.Context, c *replica.Replica, r *co
 	return nil
 }
 
-func hasOtherAttempt(group string, loss participant.Loss) error {
-	const format = "the group has executed another part with the id %[1]q, probably an attempt of the same transaction: " +
-		"run lockstep group repair %[2]s@%[3]d --discard, or with --apply --again if the other groups have executed that id twice"
-	return &api.Problem{Code: "in_doubt", Group: group, Detail: fmt.Sprintf(format, loss.ID.Key, group, loss.Revision)}
-}
-
 // otherAttempts is what a group knows of the other attempts with a loss's id.
 type otherAttempts struct {
 	commits     []*coordinator.Record // the manifests in its receipts
-	executed    int                   // how many of them the group has executed, perhaps instead of the loss
+	standIns    int                   // how many of them the group has executed, perhaps instead of the loss
+	whole       int                   // those among these of which it has lost no part
+	repaired    int                   // how many parts with the id repairs have applied
 	isUndecided bool
-}
-
-// groupsBesides returns the names of the other groups that have a part in one of the commits.
-func (o otherAttempts) groupsBesides(own string) (names []string) {
-	for _, r := range o.commits {
-		for _, p := range r.Parts {
-			if p.Group.Name != own && !slices.Contains(names, p.Group.Name) {
-				names = append(names, p.Group.Name)
-			}
-		}
-	}
-	return names
 }
 
 func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAttempts, err error) {
@@ -92,6 +70,10 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 	}
 	others.isUndecided = slices.ContainsFunc(prepared, func(p *participant.Prepared) bool { return isAttemptOf(p, loss) })
 
+	if others.repaired, err = v.TimesRepaired(loss); err != nil {
+		return others, err
+	}
+
 	key := []byte(loss.ID.Key)
 	scanErr := v.Receipts(func(receipt participant.Receipt) bool {
 		if len(receipt.Manifest) == 0 || !bytes.Contains(receipt.Manifest, key) { // that spares decoding most of them
@@ -104,7 +86,10 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 		if r.ID == loss.ID && r.Coordinator.Name == loss.Coordinator {
 			others.commits = append(others.commits, r)
 			if mayStandIn(c.Group, r, receipt.Decided, loss) {
-				others.executed++
+				others.standIns++
+			}
+			if receipt.Status == participant.Committed && receipt.Parts >= len(partsIn(c.Group, r)) {
+				others.whole++
 			}
 		}
 		return true
@@ -117,10 +102,14 @@ func mayStandIn(group string, r *coordinator.Record, decided participant.Decided
 	if decided.Status != participant.Committed {
 		return false
 	}
-	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group.Name != group })
+	own := partsIn(group, r)
 	rest := driver.LossOf(r, own[min(decided.Parts, len(own)):])
 	isOwnRest := len(rest.Documents) > 0 && slices.EqualFunc(rest.Documents, loss.Documents, bytes.Equal)
 	return !isOwnRest
+}
+
+func partsIn(group string, r *coordinator.Record) []coordinator.Part {
+	return slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group.Name != group })
 }
 
 // isAttemptOf is false for the attempts of repairs, whose notes name no parts.

@@ -126,7 +126,8 @@ original parameters, on the present data and with you as the caller. It stops at
 that aborts. No part is applied twice. --discard gives up one part.
 
 Two parts with one id are usually two attempts of one transaction, so --apply refuses the
-second. Discard it, or add --again if the other groups have executed that id twice.`,
+second, unless another group has executed that id more often. The refusal says what to do.
+Before format 9, a group doesn't remember its repairs, so compare the ids yourself.`,
 		Example: `  lockstep group repair us
   lockstep group repair us --apply
   lockstep group repair us@1043 --discard`,

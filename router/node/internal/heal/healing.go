@@ -131,7 +131,8 @@ func (p *planner) loadObstacle(g *Group, to string) Obstacle {
 	return Obstacle{}
 }
 
-func (g *Group) isSmall() bool { return g.Bytes < smallBytes }
+// isSmall is false if no node has reported a size.
+func (g *Group) isSmall() bool { return 0 < g.Bytes && g.Bytes < smallBytes }
 
 // groupObstacle says why the members of a group must not change now.
 func (p *planner) groupObstacle(g *Group) Obstacle {

@@ -60,11 +60,13 @@ func (o *operator) justRun(a advice) bool {
 	return true
 }
 
-// repairPart discards a part that the group takes for a second attempt, as the refusal advises.
+var secondAttemptAdvice = regexp.MustCompile(`executed another part.*: run lockstep (group repair \S+ (--discard|--apply --again))`)
+
+// repairPart does what the refusal of a second attempt advises.
 func (o *operator) repairPart(a advice) bool {
-	discard := strings.Replace(a.command, "--apply", "--discard", 1)
-	if _, err := o.run(a.command); err != nil && strings.Contains(err.Error(), discard+", or with --apply --again") {
-		o.try(discard)
+	_, err := o.run(a.command)
+	if found := secondAttemptAdvice.FindStringSubmatch(fmt.Sprint(err)); found != nil {
+		o.try(found[1])
 	}
 	return true
 }
