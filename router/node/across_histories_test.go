@@ -64,6 +64,7 @@ func TestSlowARepairElsewhereCountsAsAnExecution(t *testing.T) {
 		v.n1.refuses("POST", "/v1/groups/us/repair", fmt.Sprintf(`{"revision": %d}`, revisionOf("a", 'y')), 503, "unavailable", "compare with group eu")
 		nodes[1].start()
 		v.n1.awaitBalance("eu", "a", 120)
+		v.n1.refuses("POST", "/v1/groups/us/repair", fmt.Sprintf(`{"revision": %d}`, revisionOf("a", 'y')), 409, "in_doubt", "2 times")
 		v.repairAsAdvised("us")
 		v.n1.awaitBalance("us", "a", 120)
 	})

@@ -24,9 +24,22 @@ type executionsQuery struct {
 	Shard uint64 `json:"shard"`
 }
 
+// executionCount says how often a group has executed an id.
+type executionCount struct {
+	WithReceipts int `json:"with_receipts"`
+	// All includes the repairs, which never expire.
+	All int `json:"all"`
+}
+
+// executions counts an attempt that has lost some parts once, both before and after their repair.
+func (o otherAttempts) executions() executionCount {
+	partial := o.standIns - o.whole
+	return executionCount{WithReceipts: o.standIns, All: o.whole + max(partial, o.repaired)}
+}
+
 // compareExecutions refuses a further part with an id, unless another group has executed that id more often.
 func (rp *Repairer) compareExecutions(ctx context.Context, group string, loss participant.Loss, own otherAttempts) error {
-	here := own.standIns + own.repaired
+	here := own.executions().All
 	if here == 0 {
 		return nil
 	}
@@ -42,10 +55,11 @@ func (rp *Repairer) compareExecutions(ctx context.Context, group string, loss pa
 		case err != nil:
 			const format = "so it must compare with group %s: %v; try again, or compare their data yourself and use --discard or --again"
 			unanswered = refuse("unavailable", fmt.Sprintf(format, other, err))
-		case there > here && own.repaired == 0:
+		case there.WithReceipts > here && own.repaired == 0:
 			return nil
-		case there > here: // the log takes a second repair only from an operator who insists
-			return refuse("in_doubt", fmt.Sprintf("but group %s has executed that id %d times: run %s --apply --again", other, there, command))
+		case there.All > here: // a remembered repair may be from an earlier use of the id, so the operator decides
+			const format = "but group %s has executed that id %d times: run %s --apply --again, unless your application uses an id more than once"
+			return refuse("in_doubt", fmt.Sprintf(format, other, there.All, command))
 		}
 	}
 	const format = "and no other group remembers more of them: run %s --discard; " +
@@ -66,10 +80,10 @@ func groupsToCompare(own string, loss participant.Loss, commits []*coordinator.R
 }
 
 // askExecutions returns 0 for a deleted group.
-func (rp *Repairer) askExecutions(ctx context.Context, group string, loss participant.Loss) (executed int, err error) {
+func (rp *Repairer) askExecutions(ctx context.Context, group string, loss participant.Loss) (executed executionCount, err error) {
 	query := executionsQuery{Loss: participant.Loss{ID: loss.ID, Coordinator: loss.Coordinator}, Shard: rp.shardOf(group)}
 	if query.Shard == 0 {
-		return 0, nil
+		return executed, nil
 	}
 	if rp.Replicas.Serving(group) != nil {
 		return rp.executions(ctx, group, query)
@@ -81,25 +95,25 @@ func (rp *Repairer) askExecutions(ctx context.Context, group string, loss partic
 	return executed, err
 }
 
-func (rp *Repairer) answerExecutions(ctx context.Context, q remote.Question) (int, error) {
+func (rp *Repairer) answerExecutions(ctx context.Context, q remote.Question) (executionCount, error) {
 	var query executionsQuery
 	if err := json.Unmarshal([]byte(q.Document), &query); err != nil {
-		return 0, err
+		return executionCount{}, err
 	}
 	return rp.executions(ctx, q.Group, query)
 }
 
-func (rp *Repairer) executions(ctx context.Context, group string, query executionsQuery) (int, error) {
+func (rp *Repairer) executions(ctx context.Context, group string, query executionsQuery) (executionCount, error) {
 	c, err := rp.localShard(group, query.Shard)
 	if err != nil {
-		return 0, err
+		return executionCount{}, err
 	}
 	if err := c.CatchUp(ctx); err != nil {
-		return 0, err
+		return executionCount{}, err
 	}
 	attempts, err := otherAttemptsOf(c, query.Loss)
 	if err == nil && attempts.isUndecided {
 		err = &api.Problem{Code: "unavailable", Group: group, Detail: "an attempt with this id is undecided there"}
 	}
-	return attempts.whole + attempts.repaired, err // an attempt with a lost part counts through its repair
+	return attempts.executions(), err
 }

@@ -40,3 +40,11 @@ func TestWhichCommitsMayStandInForALoss(t *testing.T) {
 		}
 	}
 }
+
+func TestAPartlyLostAttemptCountsOnce(t *testing.T) {
+	for repaired := range 2 {
+		if got := (otherAttempts{standIns: 2, whole: 1, repaired: repaired}).executions().All; got != 2 {
+			t.Errorf("beside a whole one, and after %d repairs, the count is %d", repaired, got)
+		}
+	}
+}
