@@ -35,6 +35,7 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, first, second, _, 
 	var err error
 	switch {
 	case c.declaring, action == sqlite3.AUTH_SELECT, action == sqlite3.AUTH_RECURSIVE:
+	case action == sqlite3.AUTH_READ && strings.HasPrefix(first, mergingMark): // the text as it was written has named its table
 	case action == sqlite3.AUTH_READ:
 		err = c.noteRead(strings.ToLower(first), second)
 	case action != sqlite3.AUTH_FUNCTION:
@@ -98,6 +99,9 @@ func (s *statement) checkText() error {
 	}
 	if strings.Contains(s.text, "\x00") { // SQLite would ignore the rest
 		return invalid("the statement has a zero byte: pass such text as a parameter")
+	}
+	if strings.Contains(s.text, mergingMark) {
+		return invalid("the statement has the reserved bytes %q: pass such text as a parameter", mergingMark)
 	}
 	if err := refuseMisread(s.text); err != nil {
 		return err

@@ -192,6 +192,9 @@ func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
 		}
 	}
 	adapted, err := c.adapt(s)
+	if err == nil {
+		adapted, err = c.withMerging(s, adapted)
+	}
 	if err != nil || prefix+adapted == s.text {
 		return s, err
 	}

@@ -67,7 +67,11 @@ func newTable(c *conn, t *schema.Table) *table {
 // declaration describes the table to SQLite. It needs the key to find duplicates when it
 // combines several indexes for an OR.
 func (t *table) declaration() string {
-	var columns, names []string
+	columns, names := t.declaredColumns()
+	return fmt.Sprintf("CREATE TABLE x(%s, PRIMARY KEY(%s)) WITHOUT ROWID", strings.Join(columns, ", "), strings.Join(names[:len(t.Key)], ", "))
+}
+
+func (t *table) declaredColumns() (columns, names []string) {
 	for i, column := range t.order[:len(t.order)-1] {
 		name, typ := sqlite3.QuoteIdentifier(t.Columns[column].Name), sqlTypes[t.kinds[column]]
 		if i >= len(t.Columns) {
@@ -79,8 +83,7 @@ func (t *table) declaration() string {
 		}
 		columns, names = append(columns, text), append(names, name)
 	}
-	return fmt.Sprintf("CREATE TABLE x(%s, %s INT HIDDEN, PRIMARY KEY(%s)) WITHOUT ROWID",
-		strings.Join(columns, ", "), schema.RevisionField, strings.Join(names[:len(t.Key)], ", "))
+	return append(columns, schema.RevisionField+" INT HIDDEN"), names
 }
 
 type operator uint8

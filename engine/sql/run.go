@@ -52,7 +52,8 @@ type Options struct {
 	byKey         *schema.Table // is read without its indexes, for a batch
 	rereadsByKey  bool          // that applies only under its windowed name
 	inTransaction bool
-	rowsBefore    uint64 // that the transaction has read
+	rowsBefore    uint64      // that the transaction has read
+	merging       mergeLimits // zero: the usual ones
 }
 
 // run is the state of one execution of a statement.

@@ -1,0 +1,244 @@
+package sql
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/engine/value"
+)
+
+// mergeLimits bound the effort of merging. Only tests choose others.
+type mergeLimits struct {
+	// after is how many rows of a read stay unmerged. Short reads gain nothing, and may end early.
+	after int
+	// bytes is the part of hashBytes that merged rows may take. When it is used up, SQLite gets them, and merging begins anew.
+	bytes int
+}
+
+var usualMergeLimits = mergeLimits{after: 256, bytes: hashBytes * 3 / 4}
+
+const (
+	// If fewer than trialMerges of the first trialRows find an equal one, there are more groups than fit into memory.
+	trialRows   = 4096
+	trialMerges = 16
+	// mergedRowBytes is for a row's place in the map.
+	mergedRowBytes = 48
+)
+
+// mergingCursor reads a mergingTable. It is at a row of merged, or else at the inner cursor's.
+type mergingCursor struct {
+	table *mergingTable
+	inner *cursor
+	plan  *mergePlan
+	// limits has, by column, the values of plan.limits. A column is missing if one has no exact form in its type.
+	limits [maxMergingColumns][]value.Value
+
+	read    int             // rows of the inner cursor since Filter
+	gaveUp  bool            // merging saves too little
+	merged  [][]value.Value // each has the subtotals, and then the plan's columns
+	bytes   int
+	key     []byte
+	scratch []value.Value
+}
+
+func (c *mergingCursor) Filter(number int, text string, args ...sqlite3.Value) error {
+	c.release()
+	c.plan, c.read = c.table.plans[number], 0
+	clear(c.limits[:len(c.table.inner.order)])
+	for column, positions := range c.plan.limits {
+		for _, at := range positions {
+			limit, exact := bound(c.table.columnKind(column), args[at])
+			if !exact {
+				c.limits[column] = nil
+				break
+			}
+			c.limits[column] = append(c.limits[column], limit)
+		}
+	}
+	return c.inner.Filter(number, text, args...)
+}
+
+func (c *mergingCursor) Next() error {
+	if len(c.merged) > 0 {
+		c.merged = c.merged[1:]
+	} else if err := c.nextInner(); err != nil {
+		return err
+	}
+	if len(c.merged) > 0 {
+		return nil
+	}
+	c.release()
+	r := c.inner.run
+	limits := cmp.Or(r.merging, usualMergeLimits)
+	// A transaction would conflict with each row that is read ahead in vain.
+	if c.read < limits.after || c.gaveUp || r.inTransaction || c.inner.EOF() {
+		return nil
+	}
+	return r.fail(c.merge(min(limits.bytes, hashBytes-r.hashBytes)))
+}
+
+func (c *mergingCursor) nextInner() error {
+	c.read++
+	return c.inner.Next()
+}
+
+// merge fills merged from the inner cursor's row on.
+func (c *mergingCursor) merge(maxBytes int) error {
+	byKey := map[string]int{}
+	rows := 0
+	for ; !c.inner.EOF() && c.bytes < maxBytes; rows++ {
+		isFutile := rows == trialRows && rows-len(c.merged) < trialMerges
+		// In the order of its groups, SQLite may stop after any of them.
+		isFarAhead := c.inner.plan.sorts && rows >= min(c.read-rows, trialRows)
+		if isFutile || isFarAhead {
+			break
+		}
+		if err := c.mergeRow(byKey); err != nil {
+			return err
+		}
+		if err := c.nextInner(); err != nil {
+			return err
+		}
+	}
+	c.gaveUp = rows == 0 || rows >= trialRows && len(c.merged) > rows*3/4
+	return nil
+}
+
+// mergeRow adds the inner cursor's row to an equal one, or else appends it.
+func (c *mergingCursor) mergeRow(byKey map[string]int) (err error) {
+	if err := c.setKey(); err != nil {
+		return err
+	}
+	if at, found := byKey[string(c.key)]; found {
+		if added, err := c.addTo(c.merged[at]); added || err != nil {
+			return err
+		}
+	}
+	subtotals := c.table.subtotals
+	row := make([]value.Value, len(subtotals)+len(c.plan.columns))
+	bytes := mergedRowBytes + len(c.key)
+	for i := range row {
+		if i < len(subtotals) {
+			row[i], err = c.subtotalOfRow(subtotals[i])
+		} else {
+			row[i], err = c.value(c.plan.columns[i-len(subtotals)])
+		}
+		if err != nil {
+			return err
+		}
+		bytes += memoryOf(row[i])
+	}
+	byKey[string(c.key)] = len(c.merged)
+	c.merged = append(c.merged, row)
+	c.bytes += bytes
+	c.inner.run.hashBytes += bytes
+	return c.inner.run.charge(uint64(bytes / bytesPerCost))
+}
+
+// addTo leaves a merged row unchanged if one of its subtotals can't take the inner cursor's row.
+func (c *mergingCursor) addTo(row []value.Value) (added bool, err error) {
+	c.scratch = c.scratch[:0]
+	for i, s := range c.table.subtotals {
+		v, err := c.subtotalOfRow(s)
+		if err != nil {
+			return false, err
+		}
+		both, ok := s.combine(row[i], v)
+		if !ok {
+			return false, nil
+		}
+		c.scratch = append(c.scratch, both)
+	}
+	copy(row, c.scratch)
+	return true, c.inner.run.charge(uint64(len(row)/2 + len(c.key)/copiedPerCost))
+}
+
+// setKey encodes all that SQLite can learn of the inner cursor's row, apart from subtotals.
+func (c *mergingCursor) setKey() error {
+	const isValue, isSides = 0, 1
+	c.key = c.key[:0]
+	for _, column := range c.plan.columns {
+		limits := c.limits[column]
+		if encoded := c.inner.encoded(c.table.inner.order[column]); encoded != nil && limits == nil {
+			c.key = append(append(c.key, isValue), encoded...)
+			continue
+		}
+		v, err := c.value(column)
+		if err != nil {
+			return err
+		}
+		if limits == nil || v.Kind() != limits[0].Kind() {
+			c.key = value.AppendBinary(append(c.key, isValue), v)
+			continue
+		}
+		c.key = append(c.key, isSides)
+		for _, limit := range limits {
+			c.key = append(c.key, byte(cmp.Compare(byValue(v, limit), 0)))
+		}
+	}
+	return nil
+}
+
+// value returns a column of the inner cursor's row.
+func (c *mergingCursor) value(column int) (value.Value, error) {
+	column = c.table.inner.order[column]
+	if encoded := c.inner.encoded(column); encoded != nil {
+		v, _, err := value.DecodeBinary(encoded)
+		return v, err
+	}
+	return c.inner.rows.Value(column)
+}
+
+func (c *mergingCursor) subtotalOfRow(s subtotal) (value.Value, error) {
+	if s.kind == countOfRows {
+		return value.OfInt(1), nil
+	}
+	v, err := c.value(s.column)
+	if s.kind != countOfValues || v.IsNull() || err != nil {
+		return v, err
+	}
+	return value.OfInt(1), c.inner.run.charge(uint64(memoryOf(v) / copiedPerCost))
+}
+
+var errMergedColumn = errors.New("SQLite has asked a merged row for a column that it lacks")
+
+func (c *mergingCursor) Column(ctx sqlite3.Context, n int) error {
+	r, subtotals := c.inner.run, c.table.subtotals
+	switch at := n - len(c.table.inner.order); {
+	case at >= len(subtotals):
+		return r.fail(errMergedColumn)
+	case at >= 0 && len(c.merged) > 0:
+		setResult(ctx, c.table.kindOf(subtotals[at]), c.merged[0][at])
+		return nil
+	case at >= 0:
+		v, err := c.subtotalOfRow(subtotals[at])
+		setResult(ctx, c.table.kindOf(subtotals[at]), v)
+		return r.fail(err)
+	case len(c.merged) == 0:
+		return c.inner.Column(ctx, n)
+	}
+	for i, column := range c.plan.columns {
+		if column == n {
+			v := c.merged[0][len(subtotals)+i]
+			setResult(ctx, c.table.columnKind(n), v)
+			return r.chargeBulk(uint64(memoryOf(v) / copiedPerCost))
+		}
+	}
+	return r.fail(errMergedColumn)
+}
+
+func (c *mergingCursor) EOF() bool { return len(c.merged) == 0 && c.inner.EOF() }
+
+func (c *mergingCursor) RowID() (int64, error) { return c.inner.RowID() }
+
+func (c *mergingCursor) Close() error {
+	c.release()
+	return c.inner.Close()
+}
+
+func (c *mergingCursor) release() {
+	c.inner.run.hashBytes -= c.bytes
+	c.merged, c.bytes = nil, 0
+}

@@ -1,0 +1,208 @@
+package sql
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+var mergeSeeds = flag.Uint64("merge.seeds", 1000, "how many statements to compare with and without merged rows")
+
+// salesGroup has twenty sales for each customer.
+func salesGroup(t testing.TB, count int) *group {
+	g := newGroup(t, `
+tables:
+  customers: {key: [id], columns: {id: {type: int}, country: {type: string}}}
+  sales:
+    key: [id]
+    columns:
+      id: {type: int}
+      customer: {type: int}
+      placed: {type: timestamp}
+      status: {type: string}
+      total: {type: decimal, scale: 2}
+      items: {type: int, optional: true}
+      huge: {type: int}
+      weight: {type: double}
+    indexes: {by_customer: {columns: [customer]}}
+procedures:
+  meet:
+    params: {id: int, country: string}
+    steps: [{insert: {table: customers, row: {id: params.id, country: params.country}}}]
+  sell:
+    params: {id: int, customer: int, placed: timestamp, status: string, total: decimal, n: int}
+    steps:
+      - insert:
+          table: sales
+          row: {id: params.id, customer: params.customer, placed: params.placed, status: params.status, total: params.total,
+                items: "params.n == 0 ? null : dyn(params.n - 3)", huge: params.n * 1152921504606846976, weight: double(params.n) / 10.0}`)
+	r := rand.New(rand.NewPCG(1, 2))
+	var calls []string
+	for id := range count / 20 {
+		calls = append(calls, fmt.Sprintf(`{"procedure": "meet", "params": {"id": %d, "country": "c%d"}}`, id+2, r.IntN(5)))
+	}
+	for id := range count {
+		const sell = `{"procedure": "sell", "params": {"id": %d, "customer": %d, "placed": %q, "status": %q, "total": "%.2f", "n": %d}}`
+		placed := time.Date(2026, 1, 1+r.IntN(count/4), 0, 0, 0, 0, time.UTC).Format(time.RFC3339)
+		status := []string{"open", "Open", "paid", "paid"}[r.IntN(4)]
+		calls = append(calls, fmt.Sprintf(sell, id, r.IntN(count/20), placed, status, float64(r.IntN(count/4)-10)/4, r.IntN(8)))
+	}
+	for batch := range slices.Chunk(calls, 1000) {
+		g.transact(batch...)
+	}
+	return g
+}
+
+// unmerged adds a word that rules merging out.
+func unmerged(text string) string {
+	return strings.Replace(text, "select ", "select 'random' is null, ", 1)
+}
+
+func drawReport(r *rand.Rand) string {
+	one := func(list string) string {
+		all := strings.Split(list, "|")
+		return all[r.IntN(len(all))]
+	}
+	aggregate := func() string {
+		if r.IntN(8) == 0 {
+			return one(`sum(weight)|avg(weight)|sum(items * 2)|count(1)|count(*) filter (where items > 1)|median(items)|sum(huge)|"SUM"(items)|count()`)
+		}
+		return one("count(*)|count(items)|sum(total)|sum(s.items)|total(items)|avg((items))|min(total)|max(total)|max(placed)|min(weight)|" +
+			"min(status)|max(items + 1)|count(distinct customer)|sum(distinct total)|avg(huge)|sum(total) filter (where items > 1)|" +
+			"100 / count(*)|sum(count(*)) over ()|max(min(items), 1)|sum(total) * count(*)")
+	}
+	condition := func() string {
+		return one("1|1|status = 'paid'|status like 'o%'|items is null|items > 1|s.items <= '2'|items < 2.5|items between -1 and 3|items <> 2|" +
+			"items not between 0 and 1|2 > items|total > 5|total <= 9.75|total < '10.255'|placed >= '2026-02-01'|placed < date('2026-03-01')|" +
+			"weight > 0.3|customer in (3, 4, 9)|customer > 5|s.id >= 100|s.id < 300|s.id > customer * 10|items > null|items < 'x'|items > ?1|total < ?1|" +
+			"(customer = 3 or s.id < 200)|exists (select 1 from customers where id = items)")
+	}
+	from, keys := "sales s", "status|status collate nocase|customer|items|items % 2|total|strftime('%m', placed)|customer, status|s.id"
+	if r.IntN(3) == 0 {
+		from = one("sales s join customers c|sales s left join customers c|customers c left join sales s|customers c cross join sales s|" +
+			"customers c full join sales s")
+		from += " on " + one("c.id = customer|c.id = items|c.id < customer") + " and " + condition()
+		keys = "country|c.id|country, status"
+	}
+	key, rest := "0", ""
+	if r.IntN(4) > 0 {
+		key = one(keys)
+		rest = " group by " + key + one("|| having count(*) > 3| having "+aggregate()+" is not null") + one("|| order by a desc, "+key) + one("|| limit 3")
+	}
+	shown := strings.Replace(key, "status collate nocase", "lower(status)", 1) // otherwise it may be from any row
+	text := fmt.Sprintf("select %s, %s as a, %s as b from %s where ?1 and %s and %s%s", shown, aggregate(), aggregate(), from, condition(), condition(), rest)
+	return fmt.Sprintf(one("%s|%s|%s|select a from (%s) where b is not null|select b from (with t as (%s) select * from t)"), text)
+}
+
+func TestMergedRowsGiveTheSameResults(t *testing.T) {
+	g := salesGroup(t, 400)
+	onlySome := func(t *schema.Table) (engine.RowFilter, error) {
+		return func(row value.Value) (bool, error) { return row.Field(t.Key[0]).Int()%3 > 0, nil }, nil
+	}
+	answered := uint64(0)
+	for seed := range *mergeSeeds {
+		r := rand.New(rand.NewPCG(seed, 0))
+		text := drawReport(r)
+		o := Options{merging: mergeLimits{after: 1 + r.IntN(5), bytes: 1 << (8 + r.IntN(10))}}
+		if r.IntN(4) == 0 {
+			o.Access = onlySome
+		}
+		params := []value.Value{value.OfInt(1 + r.Int64N(3))}
+		want, wantColumns, wantErr := g.query(&Request{Text: unmerged(text), Positional: params}, o)
+		got, columns, err := g.query(&Request{Text: strings.Replace(text, "select ", "select 0, ", 1), Positional: params}, o)
+		if err != nil && wantErr != nil {
+			continue
+		}
+		if err != nil || wantErr != nil || !slices.Equal(got, want) || !slices.Equal(columns[1:], wantColumns[1:]) {
+			t.Fatalf("seed %d: %s\ngot  %v %v %v\nwant %v %v %v", seed, text, columns, got, err, wantColumns, want, wantErr)
+		}
+		answered++
+	}
+	if answered < *mergeSeeds*9/10 {
+		t.Errorf("only %d statements have a result", answered)
+	}
+}
+
+var usualReports = []string{
+	"select count(*), sum(total), max(placed) from sales",
+	"select status, count(*), sum(total) from sales group by status",
+	"select status, avg(items) from sales where placed >= '2026-02-01' and total between 1 and 90000 group by status",
+	"select customer, sum(total) as t from sales group by customer order by t desc limit 10",
+	"select c.country, sum(s.total) from sales s join customers c on c.id = s.customer group by c.country",
+}
+
+func TestReportsDoNotGiveEachRowToSQLite(t *testing.T) {
+	g := salesGroup(t, 10_000)
+	cost := func(text string) uint64 {
+		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{}))
+		defer rows.Close()
+		for rows.Next() {
+		}
+		if rows.Err() != nil {
+			t.Fatal(rows.Err())
+		}
+		return rows.Cost()
+	}
+	for _, text := range usualReports {
+		if with, without := cost(text), cost(unmerged(text)); with > without*3/4 {
+			t.Errorf("%s costs %d, and %d without merging", text, with, without)
+		}
+	}
+}
+
+// A new aggregate would be wrong for merged rows, unless one of the lists has it.
+func TestMergingKnowsEveryAggregate(t *testing.T) {
+	g := salesGroup(t, 20)
+	for _, name := range allowedFunctions {
+		for _, args := range []string{"id", "status, 0.5"} {
+			lines, _, _ := g.query(&Request{Text: fmt.Sprintf("select %s(%s) from sales where 0", name, args)}, Options{})
+			if len(lines) > 0 && !slices.Contains(mergedAggregates, name) && !slices.Contains(otherAggregates, name) {
+				t.Errorf("add %s to otherAggregates", name)
+			}
+		}
+	}
+}
+
+func TestUsersCannotNameAMergingTable(t *testing.T) {
+	g := salesGroup(t, 20)
+	if _, _, err := g.query(&Request{Text: "select count(*) from sales"}, Options{}); err != nil {
+		t.Fatal(err)
+	}
+	for name := range g.pool.idle[0].declared {
+		_, _, err := g.query(&Request{Text: "select 1 from `" + name + "`"}, Options{})
+		if (err == nil) != (name == "sales") {
+			t.Errorf("reading %q gives %v", name, err)
+		}
+	}
+}
+
+// BenchmarkReports runs each report over 500,000 warm rows with and without merging, in turn.
+func BenchmarkReports(b *testing.B) {
+	g := salesGroup(b, 500_000)
+	if err := g.store.Flush(); err != nil {
+		b.Fatal(err)
+	}
+	for i, text := range append(usualReports, "select count(*) from sales where id % 2 = 0", "select sum(total) from sales where customer = 7") {
+		b.Run(fmt.Sprint(i), func(b *testing.B) {
+			var took [2]time.Duration
+			for b.Loop() {
+				for way, text := range []string{text, unmerged(text)} {
+					began := time.Now()
+					if _, _, err := g.query(&Request{Text: text}, Options{}); err != nil {
+						b.Fatal(err)
+					}
+					took[way] += time.Since(began)
+				}
+			}
+			b.ReportMetric(took[0].Seconds()/took[1].Seconds(), "merged/unmerged")
+		})
+	}
+}
