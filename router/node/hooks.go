@@ -140,6 +140,11 @@ func (n hooks) CatalogHealth(cat *catalog.Catalog) api.CatalogStatus {
 	return n.monitor.CatalogHealth(cat)
 }
 
+func (n hooks) ReportedChange(id txlog.NodeID, group string) *api.SchemaChange {
+	report, _ := n.monitor.PeerReport(id)
+	return report.Groups[group].Change
+}
+
 func (n hooks) ReportedRevision(id txlog.NodeID, group string) uint64 {
 	return n.monitor.ReportedRevision(id, group)
 }

@@ -60,7 +60,7 @@ type parts struct {
 func (n *Node) wire() (err error) {
 	n.guard = &outvote.Guard{Self: n.self}
 	n.replicas, err = replica.NewSet(replica.Deps{
-		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Hooks: hooks{n}, Guard: n.guard,
+		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Hooks: hooks{n}, Guard: n.guard, Changes: hooks{n},
 	})
 	if err != nil {
 		return err

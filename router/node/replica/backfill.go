@@ -31,17 +31,20 @@ const (
 // part of the group's state. So a new primary continues where the last one stopped, and a step that
 // both propose runs once.
 func (rs *Set) driveChanges(c *Replica) {
+	var pace changePace
 	for {
 		change, moved := c.State.Change()
 		var pause time.Duration
 		switch {
 		case change == nil:
+			pace = changePace{}
 			pause = -1 // until there is one
 		case !c.Log.IsLeader():
 			pause = changePoll
 		default:
 			rs.countRows(c, change)
-			pause = rs.changeStep(c, change)
+			pace.update(rs.paceFacts(c, change))
+			pause = rs.changeStep(c, change, pace.hurries)
 			moved = nil // the step itself has closed it
 		}
 		if !rs.sleep(c, pause, moved) {
@@ -71,8 +74,8 @@ func (rs *Set) sleep(c *Replica, pause time.Duration, moved <-chan struct{}) boo
 }
 
 // changeStep proposes the next step and waits for it. It returns a pause as long as the step took,
-// so that a change uses at most about half of the group's capacity.
-func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus) time.Duration {
+// so that a change uses at most about half of the group's capacity. One that hurries makes no pause.
+func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus, hurries bool) time.Duration {
 	ctx, cancel := context.WithTimeout(rs.Self.Ctx, changeStepWait)
 	defer cancel()
 	building := change.Phase == engine.PhaseBuilding
@@ -90,6 +93,9 @@ func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus) time.Duration
 	}
 	if !building && v.Outcome.Committed {
 		rs.logEnd(c, change)
+	}
+	if hurries && v.Outcome.Committed { // otherwise the step waits for something
+		return 0
 	}
 	return min(max(time.Since(began), minChangePause), maxChangePause)
 }

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/engine/store"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
@@ -119,6 +120,11 @@ type Deps struct {
 	Guard interface {
 		// MayReplace reports whether another replica's state may take the place of this one's.
 		MayReplace(c *Replica) bool
+	}
+	// Changes may be nil.
+	Changes interface {
+		// ReportedChange returns the schema change that another node's replica has last reported, or nil.
+		ReportedChange(id txlog.NodeID, group string) *api.SchemaChange
 	}
 }
 
