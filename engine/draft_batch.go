@@ -28,10 +28,10 @@ func (w *window) admit(low, high []byte) (from, to []byte, some bool) {
 		high = append(bytes.Clone(low), 0)
 	}
 	if w.probing {
-		w.asked = append(w.asked, &keySpan{bytes.Clone(low), bytes.Clone(high)})
+		w.asked = append(w.asked, &keySpan{low: bytes.Clone(low), high: bytes.Clone(high)})
 		return nil, nil, false
 	}
-	return w.cut(keySpan{low, high})
+	return w.cut(keySpan{low: low, high: high})
 }
 
 func (r keySpan) cut(other keySpan) (low, high []byte, some bool) {
@@ -160,7 +160,7 @@ func (d *Draft) WindowBefore(from, end string, rows int) (to string, err error) 
 		w.probing, w.ranges = false, merged(w.asked)
 	}
 	prefix := keyspace.Prefix(keyspace.Rows, w.table.ID)
-	w.keySpan = keySpan{append(bytes.Clone(prefix), from...), append(prefix, end...)}
+	w.keySpan = keySpan{low: append(bytes.Clone(prefix), from...), high: append(prefix, end...)}
 	for _, r := range w.ranges {
 		if low, high, some := w.cut(r); some && rows >= 0 && err == nil {
 			err = snapshotRows{d.base}.scanEntries(low, high, func(key, _ []byte) (bool, error) {

@@ -19,7 +19,10 @@ import (
 const maxRecordedReads = 20_000
 
 // keySpan has the keys of the store from low on and before high. Without high, it has only low.
-type keySpan struct{ low, high []byte }
+type keySpan struct {
+	low, high []byte
+	reader    int // the statement that has read them, from 1; 0 if none has
+}
 
 // readSet has the keys that cursors have asked for, whether or not they found rows.
 type readSet []*tableReads
@@ -35,7 +38,7 @@ func (s *readSet) add(t *schema.Table, low, high []byte) *keySpan {
 	if at < 0 {
 		at, *s = len(*s), append(*s, &tableReads{table: t})
 	}
-	reads, r := (*s)[at], &keySpan{bytes.Clone(low), bytes.Clone(high)}
+	reads, r := (*s)[at], &keySpan{low: bytes.Clone(low), high: bytes.Clone(high)}
 	if len(reads.ranges) < maxRecordedReads {
 		reads.ranges = append(reads.ranges, r)
 	}
@@ -86,6 +89,21 @@ func (d *Draft) certify() error {
 	return nil
 }
 
+// Readers returns the indexes of the statements whose reads begin at the key of a conflict. The key may also
+// stand for a whole table. It works after the snapshot is closed.
+func (d *Draft) Readers(key string) map[int]bool {
+	readers := map[int]bool{}
+	for _, reads := range d.reads {
+		whole := key == reads.table.Name || key == string(keyspace.Prefix(keyspace.Rows, reads.table.ID))
+		for _, r := range reads.ranges {
+			if r.reader > 0 && (whole || key == string(r.low)) {
+				readers[r.reader-1] = true
+			}
+		}
+	}
+	return readers
+}
+
 // wholeRead stands for any reads of a table.
 func (d *Draft) wholeRead(t *schema.Table) (program.Read, error) {
 	v := d.base
@@ -112,6 +130,7 @@ func (c *Cursor) noteRange(low, high []byte) (from, to []byte, some bool) {
 		return w.admit(low, high)
 	}
 	c.noted = d.reads.add(c.table, low, high)
+	c.noted.reader = len(d.statements)
 	return low, high, true
 }
 

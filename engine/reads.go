@@ -69,7 +69,7 @@ func (r *Reads) add(low, high []byte) {
 	if !keyspace.OfTable(low) {
 		return
 	}
-	if r.ranges = append(r.ranges, &keySpan{low, high}); len(r.ranges) >= 4*maxWatchedRanges && len(r.ranges) == cap(r.ranges) {
+	if r.ranges = append(r.ranges, &keySpan{low: low, high: high}); len(r.ranges) >= 4*maxWatchedRanges && len(r.ranges) == cap(r.ranges) {
 		r.compact()
 	}
 }
@@ -104,7 +104,7 @@ func (r recordingReader) Get(key, dst []byte) ([]byte, bool, error) {
 }
 
 func (r recordingReader) NewIter(lower, upper []byte) keyspace.Iterator {
-	it := &recordingIter{Iterator: r.Reader.NewIter(lower, upper), keySpan: keySpan{bytes.Clone(lower), bytes.Clone(upper)}, reads: r.reads}
+	it := &recordingIter{Iterator: r.Reader.NewIter(lower, upper), keySpan: keySpan{low: bytes.Clone(lower), high: bytes.Clone(upper)}, reads: r.reads}
 	r.reads.open = append(r.reads.open, it)
 	return it
 }

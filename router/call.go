@@ -266,6 +266,9 @@ func (c *call) follow(at step) {
 			if !c.await() {
 				return
 			}
+			if c.op != nil && c.op.replied != nil && c.answer.Err == nil {
+				c.op.replied(c.req.Item.ID, &c.answer.Reply)
+			}
 			at = ended
 		case ended:
 			if c.problem != nil || !c.unsettled() {

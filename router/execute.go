@@ -29,8 +29,9 @@ const (
 // log certifies its reads. If they are stale, it is evaluated again.
 type execution struct {
 	sqlRequest
-	tx   *sql.Transaction
-	call *call
+	tx    *sql.Transaction
+	call  *call
+	meter statementMeter
 
 	attempts  int
 	took      time.Duration // the last evaluation
@@ -66,11 +67,13 @@ func (s *Server) execute(rq *Request) *api.Problem {
 	if p != nil {
 		return p
 	}
-	op.again = x.again
+	op.again, op.replied = x.again, x.meter.replied
 	x.call = s.getCall(f, rq.body.b, rq.Deadline)
 	x.call.op, x.call.key = op, op.Key
 	defer x.takeTurns(nil)
-	switch p = s.serveCall(rq, x.call); {
+	p = s.serveCall(rq, x.call)
+	x.meter.withoutReply(p)
+	switch {
 	case x.atPrimary:
 		x.takeTurns(nil)
 		return s.forward(rq, p)
@@ -104,6 +107,7 @@ func (x *execution) build(catalog Catalog) (typed program.Typed, p *api.Problem)
 		case d != nil && d.AtLimit() && !c.caughtUp:
 			p = c.catchUp()
 		case wanted != "" && c.group.Judge(c.who, &typed).Refusal == nil:
+			x.meter.conflict(wanted, "other transactions were waiting for the same rows")
 			p = x.takeTurns([]string{wanted})
 		default:
 			return typed, nil
@@ -114,6 +118,7 @@ func (x *execution) build(catalog Catalog) (typed program.Typed, p *api.Problem)
 
 // attempt returns no draft if the log needs no evaluation to answer.
 func (x *execution) attempt(catalog Catalog) (typed program.Typed, d *engine.Draft, err error) {
+	x.meter.withoutReply(nil) // the last evaluation may not have reached the log
 	c := x.call
 	v, err := c.group.View(c.who)
 	if err != nil {
@@ -157,7 +162,13 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 	if err != nil {
 		return done, nil, err
 	}
-	done, err = x.srv.sqlPool.Evaluate(d, x.tx, sql.Options{Group: f.name, Now: now, MaxRows: uint64(x.srv.cfg.SQLMaxRows), Poll: st.poll, Access: st.access}, preview)
+	options := sql.Options{Group: f.name, Now: now, MaxRows: uint64(x.srv.cfg.SQLMaxRows), Poll: st.poll, Access: st.access}
+	asksForProgress := x.tx.Batches != nil && x.tx.Batches.Rows == 0
+	if !preview && !asksForProgress {
+		x.meter.begin(f, d)
+		options.Ended = x.meter.ended
+	}
+	done, err = x.srv.sqlPool.Evaluate(d, x.tx, options, preview)
 	st.spend(max(done.Cost, st.spent) + rowCost)
 	x.took, x.heavy = time.Since(began), st.heavy
 	return done, d, err

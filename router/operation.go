@@ -27,6 +27,8 @@ type Operation struct {
 	stranger *viewer // the caller of an OnlyRecall operation
 	// again is set if Build evaluates SQL. It prepares the next attempt after stale reads, or returns why there is none.
 	again func(stale *outcome.Outcome) *api.Problem
+	// replied, if set, gets the log's reply to each attempt.
+	replied func(entry.ID, *outcome.Reply)
 }
 
 // BuildFunc builds an operation's transaction. It is called again if the schema changes.

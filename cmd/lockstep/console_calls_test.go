@@ -21,6 +21,7 @@ func TestSlowCallsInTheCommandAndTheConsole(t *testing.T) {
 	server := "--server=" + addresses(info)
 	must(t, "tx", "bank", "open", "id=a", "owner=A", "balance:=5", server)
 	must(t, "sql", "bank", "select owner, sum(balance) from accounts where balance > 3 group by owner", server)
+	must(t, "sql", "bank", "--write", "update accounts set owner = 'B'", server)
 	const overdraft = `{"id": "<b>one</b>", "procedure": "transfer", "params": {"from": "a", "to": "a", "amount": 50}}`
 	request(t, "POST", info.Nodes[0].HTTP+"/v1/groups/bank/transactions", overdraft, "Content-Type", "application/json")
 	out := must(t, "calls", "bank", "--sort", "aborts", server)
@@ -34,6 +35,7 @@ func TestSlowCallsInTheCommandAndTheConsole(t *testing.T) {
 	v.load("http://" + info.Nodes[0].HTTP + "/console/")
 	v.open("#/groups/bank/calls")
 	v.sees("#totals", "balance > ?")
+	v.sees("#totals", "update accounts set owner = ?")
 	v.sees("#aborts td", "<b>one</b>")
 	v.sees("#aborts td", "schema.yaml:47")
 	v.audit("calls")

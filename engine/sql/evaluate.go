@@ -48,14 +48,15 @@ type evaluation struct {
 	result   []Column // of its last query for RETURNING
 	seen     []uint   // as in Rows, for all of them
 	warnings []string
-	numbered bool // one of its rows gets a number from a sequence
+	usage    *StatementUsage // a forecast shares it
+	numbered bool            // one of its rows gets a number from a sequence
 }
 
 // Evaluate runs the statements of a transaction on a draft, and returns what to log. What goes wrong because of
 // rows or rights is an abort in there. An error that no rows could prevent is a *program.Refusal. With preview,
 // it also looks at all rows that batches would change.
 func (p *Pool) Evaluate(d *engine.Draft, tx *Transaction, o Options, preview bool) (done Evaluated, err error) {
-	e := &evaluation{Options: o, pool: p, draft: d}
+	e := &evaluation{Options: o, pool: p, draft: d, usage: new(StatementUsage)}
 	if tx.Batches != nil && tx.Batches.Abandon != "" {
 		err = e.abandon(tx.Batches.Abandon)
 	}
@@ -70,6 +71,7 @@ func (p *Pool) Evaluate(d *engine.Draft, tx *Transaction, o Options, preview boo
 		default:
 			err = e.change()
 		}
+		e.reportUsage(err)
 		err = inStatement(i, err)
 	}
 	done.Typed, err = d.Typed(err)
@@ -141,7 +143,7 @@ func (e *evaluation) compile(text string, batched bool) (*write, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	size := len(text) + 100
+	size := len(text) + len(w.shape) + 100
 	for _, d := range append(w.checked(), w.rows, w.count) {
 		size += d.bytes()
 	}
@@ -177,15 +179,6 @@ func (e *evaluation) asAbort(err error, reading bool) error {
 	return err
 }
 
-// charge lets the limits apply to many small queries, of which none polls by itself.
-func (e *evaluation) charge(cost uint64) error {
-	if e.cost += cost; e.cost-e.polled < pollEvery || e.Poll == nil {
-		return nil
-	}
-	e.polled = e.cost
-	return e.Poll(e.cost)
-}
-
 func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilter, error)) (*Rows, error) {
 	if err := e.charge(seekCost + uint64(len(r.Text))); err != nil { // it may have to be prepared
 		return nil, err
@@ -201,6 +194,7 @@ func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilt
 }
 
 func (e *evaluation) close(rows *Rows) {
+	e.noteUsage(rows)
 	e.cost, e.rowsRead = e.cost+rows.Cost(), e.rowsRead+rows.run.rowsRead
 	for _, text := range rows.Warnings() {
 		if !slices.Contains(e.warnings, text) {
@@ -286,6 +280,7 @@ var errTooManyRows = errors.New("the statement finds more rows than it may write
 // find appends all rows to write, before the first is written. It fails with errTooManyRows beyond the limits.
 func (e *evaluation) find(found []newRow, most, mostBytes int) ([]newRow, error) {
 	if e.rows == nil {
+		e.usage.Shape = e.shape
 		return append(found, e.emptyRow()), nil
 	}
 	places := map[string]int{}

@@ -48,6 +48,8 @@ type Options struct {
 	// Access is called once for each table of the statement. It returns an error if the caller
 	// may not read the table, and a filter if the caller may read only some rows.
 	Access func(*schema.Table) (engine.RowFilter, error)
+	// Ended is called after each statement of a transaction, also one that fails. So the caller can take its time.
+	Ended func(StatementUsage)
 
 	byKey         *schema.Table // is read without its indexes, for a batch
 	rereadsByKey  bool          // that applies only under its windowed name

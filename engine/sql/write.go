@@ -25,6 +25,7 @@ type write struct {
 	table  *schema.Table // nil: the statement is a SELECT
 	kind   program.WriteKind
 	params []string // their names
+	shape  string   // see Rows.Shape
 	// uses counts how often each parameter occurs, and asJSON how often it gives a json column its value.
 	uses, asJSON map[int]int
 
@@ -176,6 +177,9 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	}
 	if err == nil {
 		err = w.compileReturning()
+	}
+	if err == nil {
+		w.shape = w.findShape(list)
 	}
 	return new(w.write), err
 }

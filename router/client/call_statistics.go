@@ -30,10 +30,10 @@ type CallsNode struct {
 // CallTotals sums the calls of one procedure or SQL statement.
 type CallTotals struct {
 	Kind        string            `json:"kind"`                // transaction, query or sql
-	Name        string            `json:"name"`                // a procedure, a statement's hash, "(steps)", "(import)" or "(other)"
+	Name        string            `json:"name"`                // a procedure, a statement's hash, "(steps)", "(import)", "(execute)" or "(other)"
 	Statement   string            `json:"statement,omitempty"` // without its values
 	Calls       uint64            `json:"calls"`
-	Aborts      map[string]uint64 `json:"aborts"` // by code
+	Aborts      map[string]uint64 `json:"aborts"` // by code; "contended" counts the conflicts of a statement
 	TotalMillis float64           `json:"total_ms"`
 	MeanMillis  float64           `json:"mean_ms"`
 	P99Millis   float64           `json:"p99_ms"` // an estimate

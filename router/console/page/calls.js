@@ -31,7 +31,7 @@ export function calls(body, group) {
     return [s.nodes.filter(n => n.error).map(n => h("p", { class: "warning" }, `The calls on ${n.node} are missing: ${n.error}.`)),
       totals(s, orders[order]),
       recent("aborts", "Recent aborts", s, "No call has aborted."),
-      recent("slow", "Recent slow calls", s, "No transaction took 10 ms, and no read took 100 ms.")];
+      recent("slow", "Recent slow calls", s, "No transaction took 10 ms, and no read or SQL statement took 100 ms.")];
   });
   body.append(h("div", { class: "head" }, choice("order", "Sort by", Object.keys(orders), order, chosen => {
     order = chosen;
@@ -52,6 +52,8 @@ function totals(s, by) {
   return h("section", { id: "totals" }, h("div", { class: "head" }, h("h2", null, "Procedures and statements"),
     h("span", { class: "quiet" }, "execution times since ", s.nodes.filter(n => n.since).map((n, i) => [i > 0 && ", ", clock(n.since), " on " + n.node]))),
   listing(["Name", "Calls", "Aborts", "Total", "Mean", "99th percentile", "Longest", "Rows read", "Budget"], rows, "Nothing was called yet.", "timers"),
+  s.calls.some(c => c.kind === "sql" && c.aborts.contended) &&
+    h("p", { class: "quiet" }, h("code", null, "contended"), " counts the conflicts of a statement, even if a later evaluation has committed."),
   s.calls.length > listed && h("p", { class: "quiet" }, `… and ${plural(s.calls.length - listed, "more name")}: `, h("code", null, `lockstep calls ${s.group} --limit 0`)));
 }
 

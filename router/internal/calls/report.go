@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/engine/access"
+	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/router/client"
 )
@@ -95,6 +96,7 @@ var systemCodes = []string{
 	program.CodeNotFound, program.CodeAlreadyExists, program.CodeConflict, program.CodeFenced, program.CodeLimitExceeded,
 	program.CodeUniqueViolation, program.CodeCostExceeded, program.CodeEvaluationError, program.CodeReferenceViolation,
 	program.CodeOneOfViolation, program.CodeTopicFull, program.CodeLeaseLost, access.Code, "deadline_exceeded", "overloaded",
+	outcome.CodeStale, outcome.CodeHeld,
 }
 
 // PublicCode hides a code that a caller may have written in its own steps, because it could be a value.

@@ -51,7 +51,11 @@ func callsCommand(a *cli.App) *cobra.Command {
 		Long: `Show what each procedure and SQL statement of a group has used on all nodes, and the
 recent aborts and slow calls. Times are those of the execution, in milliseconds. BUDGET
 is the highest share of a limit that one call has used. A node keeps its figures in
-memory, so they end with a restart.`,
+memory, so they end with a restart.
+
+A SQL statement that writes counts once for each evaluation or batch. Its conflicts are
+aborts with the code contended, even if a later evaluation has committed. (execute) is
+the work of the log for all such statements.`,
 		Example: `  lockstep calls bank
   lockstep calls bank --sort budget --limit 5
   lockstep calls bank --reset`,
@@ -150,6 +154,9 @@ func (f *callsFlags) notes(s *client.CallStatistics, omitted int) (notes []strin
 		default:
 			notes = append(notes, fmt.Sprintf("%s has counted since %s", n.Node, since))
 		}
+	}
+	if slices.ContainsFunc(s.Calls, func(c client.CallTotals) bool { return c.Kind == "sql" && c.Aborts["contended"] > 0 }) {
+		notes = append(notes, "contended counts the conflicts of a statement, even if a later evaluation has committed")
 	}
 	if s.Evicted > 0 {
 		notes = append(notes, "(other) sums "+cli.Counted(s.Evicted, "name")+" that took little time")

@@ -1,0 +1,123 @@
+package router
+
+import (
+	"errors"
+	"fmt"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/sql"
+	"lockstep/router/api"
+	"lockstep/router/internal/calls"
+)
+
+// statementMeter adds the statements of a SQL transaction to the statistics of calls. It keeps the figures of
+// an evaluation until its end is known, because only the log finds conflicts and most aborts.
+type statementMeter struct {
+	table *calls.Table // nil if the group keeps no statistics
+	draft *engine.Draft
+
+	id               entry.ID
+	revision, schema uint64
+
+	began     int64 // the present statement, by the table's clock
+	uncounted []timedStatement
+}
+
+type timedStatement struct {
+	sql.StatementUsage
+	nanos int64
+}
+
+// begin starts the clock for an evaluation.
+func (m *statementMeter) begin(f *localGroup, d *engine.Draft) {
+	group, counts := f.Group.(interface{ Calls() *calls.Table })
+	if !counts {
+		return
+	}
+	at := d.View().Position()
+	m.table, m.draft = group.Calls(), d
+	m.id, m.revision, m.schema = d.ID, at.Revision, at.Schema
+	m.began = m.table.Nanos()
+}
+
+// ended implements sql.Options.Ended.
+func (m *statementMeter) ended(usage sql.StatementUsage) {
+	if m.table == nil {
+		return
+	}
+	now := m.table.Nanos()
+	m.uncounted = append(m.uncounted, timedStatement{usage, now - m.began})
+	m.began = now
+}
+
+// replied counts an evaluation that the log has judged.
+func (m *statementMeter) replied(id entry.ID, reply *outcome.Reply) {
+	m.id = id
+	switch o := &reply.Outcome; {
+	case o.Code == "":
+		m.count(nil, nil)
+	case reply.Kind == outcome.Held && o.Code == outcome.CodeStale:
+		m.conflict(o.Step, o.Message)
+	default:
+		m.count(&program.Abort{Code: o.Code, Message: o.Message}, statementsAt(o.Step))
+	}
+}
+
+// statementsAt returns the statement that the step of an abort names, if there is one.
+func statementsAt(step string) map[int]bool {
+	var i int
+	if _, err := fmt.Sscanf(step, "statements[%d]", &i); err != nil {
+		return nil
+	}
+	return map[int]bool{i: true}
+}
+
+// conflict counts an evaluation that has met another transaction. The key has values of a row, so it stays out of the statistics.
+func (m *statementMeter) conflict(key, why string) {
+	if len(m.uncounted) > 0 {
+		m.count(&program.Abort{Code: outcome.CodeStale, Message: why}, m.draft.Readers(key))
+	}
+}
+
+// withoutReply counts an evaluation that the log hasn't judged, if there is one. p is the request's problem, or nil.
+func (m *statementMeter) withoutReply(p *api.Problem) {
+	last := len(m.uncounted) - 1
+	if last < 0 {
+		return
+	}
+	switch err := m.uncounted[last].Err; {
+	case err != nil && !errors.Is(err, engine.ErrDraftEnded):
+		m.count(abortOfEvaluation(err), map[int]bool{last: true})
+	case p != nil:
+		m.count(&program.Abort{Code: p.Code, Message: p.Detail}, nil)
+	default:
+		m.count(nil, nil)
+	}
+}
+
+func abortOfEvaluation(err error) *program.Abort {
+	if abort, ok := errors.AsType[*program.Abort](err); ok {
+		return abort
+	}
+	p := evaluationFailed(err)
+	return &program.Abort{Code: p.Code, Message: p.Detail}
+}
+
+// count adds a call for each statement. An abort counts for those that have caused it, or for all if none is known.
+func (m *statementMeter) count(abort *program.Abort, causes map[int]bool) {
+	for i, s := range m.uncounted {
+		if s.Shape == "" {
+			continue
+		}
+		x := engine.Execution{ID: m.id, Used: s.Used, Nanos: s.nanos, Revision: m.revision, Schema: m.schema}
+		x.ID.Caller = m.draft.Caller.Name
+		if abort != nil && (causes[i] || len(causes) == 0) {
+			x.Abort = &program.Abort{Code: abort.Code, Step: program.StatementStep(i), Message: abort.Message}
+		}
+		m.table.Add(calls.SQL, s.Shape, &x, nil)
+	}
+	m.uncounted, m.draft = m.uncounted[:0], nil
+}
