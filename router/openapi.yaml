@@ -2905,7 +2905,7 @@ components:
         nodes: {type: array, items: {$ref: '#/components/schemas/CallsNode'}}
         calls: {type: array, items: {$ref: '#/components/schemas/CallTotals'}, description: 'The highest total time first'}
         aborts: {type: array, items: {$ref: '#/components/schemas/RecentCall'}, description: 'Newest first: at most 50, and 5 with the same name and code'}
-        slow: {type: array, items: {$ref: '#/components/schemas/RecentCall'}, description: 'The same for transactions from 10 ms, and for reads and SQL statements from 100 ms'}
+        slow: {type: array, items: {$ref: '#/components/schemas/RecentCall'}, description: 'The same for transactions from 10 ms, reads and SQL from 100 ms'}
         evicted: {type: integer, format: int64, description: 'How many names were merged into `(other)`'}
     CallsNode:
       type: object
@@ -2919,7 +2919,7 @@ components:
       required: [kind, name, calls, aborts, total_ms, mean_ms, p99_ms, max_ms, rows_read, budget]
       properties:
         kind: {type: string, description: '`transaction`, `query` or `sql`'}
-        name: {type: string, description: 'A procedure, the hash of a statement, `(steps)`, `(import)`, `(execute)` for the work of the log on SQL writes, or `(other)`'}
+        name: {type: string, description: 'A procedure, the hash of a statement, `(steps)`, `(import)`, `(execute)` for SQL writes in the log, or `(other)`'}
         statement: {type: string, description: 'Without its values'}
         calls: {type: integer, format: int64, description: 'A statement of a SQL transaction counts once for each evaluation or batch'}
         aborts:
