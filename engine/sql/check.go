@@ -34,11 +34,17 @@ func (t *table) literal(term term, info *sqlite3.IndexInfo) (c check, ok bool) {
 	if c.with, ok = bound(t.kinds[term.column], v); !ok {
 		return c, false
 	}
+	return term.check(c.with)
+}
+
+// check returns the check of a term with a value, unless that is a long pattern.
+func (t term) check(with value.Value) (c check, ok bool) {
+	c = check{term: t, with: with}
 	switch text := c.with.Str(); {
-	case term.op != like && term.op != glob:
+	case t.op != like && t.op != glob:
 	case len(text) > sampledText:
 		return c, false
-	case term.op == like:
+	case t.op == like:
 		c.pattern = parseLike([]rune(text), -1)
 	default:
 		c.pattern = parseGlob([]rune(text), -1)

@@ -51,7 +51,10 @@ type conn struct {
 	declaring bool // SQLite runs statements of its own, which need no authorization
 }
 
-type statementKey struct{ prefix, text, types string }
+type statementKey struct {
+	prefix, text, types string
+	choice              choice
+}
 
 // statement is a prepared statement.
 type statement struct {
@@ -70,6 +73,8 @@ type statement struct {
 	tables     []*schema.Table
 	mentions   map[string]int // how often it reads from each name, in lower case
 	stopsEarly bool           // it may stop long before its reads end
+	planned    bool           // SQLite has asked for a plan for Stmt
+	contested  bool           // that plan has rivals
 
 	// These describe the columns that it reads. A name with several types has KNull.
 	reads       uint // a bit for each lang.Kind
@@ -163,7 +168,7 @@ func (c *conn) table(name string) *schema.Table {
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.
 func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
-	key := statementKey{prefix, text, r.types}
+	key := statementKey{prefix, text, r.types, c.run.choice}
 	if s := c.statements[key]; s != nil {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())
@@ -202,6 +207,7 @@ func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
 		return nil, err
 	}
 	s.adapted = true
+	s.planned = false
 	if s.Stmt, _, err = c.db.Prepare(prefix + adapted); err != nil {
 		return nil, c.rejected(&statement{}, err) // without a place, because the author didn't write this text
 	}

@@ -44,6 +44,9 @@ type cursor struct {
 // Filter starts to read with the values for the plan's terms.
 func (c *cursor) Filter(number int, _ string, args ...sqlite3.Value) (err error) {
 	if p := c.table.conn.plans[number]; p != c.plan {
+		if err := c.table.decide(p, args); err != nil {
+			return err
+		}
 		if err := c.open(p); err != nil {
 			return c.run.fail(err)
 		}
@@ -54,7 +57,7 @@ func (c *cursor) Filter(number int, _ string, args ...sqlite3.Value) (err error)
 	if c.given = 0; c.plan.rows > 2 && (c.run.driver == nil || !c.run.driver.valid) {
 		c.run.driver = c
 	}
-	if c.ranges, err = c.rangesFor(args); err != nil {
+	if c.ranges, err = c.table.rangesFor(c.plan, args); err != nil {
 		return err
 	}
 	if c.plan.hashed && len(c.ranges) > 0 { // a value has no exact form in its column's type
@@ -146,14 +149,14 @@ func (c *cursor) moveTo(row uint32) error {
 
 // rangesFor returns ranges that include all rows that the terms allow. A value that has no
 // exact form in the column's type narrows nothing.
-func (c *cursor) rangesFor(args []sqlite3.Value) ([]engine.Range, error) {
+func (t *table) rangesFor(p *plan, args []sqlite3.Value) ([]engine.Range, error) {
 	ranges := []engine.Range{{}}
-	for i, term := range c.plan.terms {
-		values, exact, err := term.values(c.table.kinds[term.column], args[i])
-		if kind := args[i].Type(); c.plan.sorts && (term.op == equal || term.op == same) && !args[i].FromBind() &&
-			c.table.kinds[term.column] == lang.KString && (kind == sqlite3.INTEGER || kind == sqlite3.FLOAT) {
+	for i, term := range p.terms {
+		values, exact, err := term.values(t.kinds[term.column], args[i])
+		if kind := args[i].Type(); p.sorts && (term.op == equal || term.op == same) && !args[i].FromBind() &&
+			t.kinds[term.column] == lang.KString && (kind == sqlite3.INTEGER || kind == sqlite3.FLOAT) {
 			// Both '1' and '01' may equal 1, so the rows would not have the promised order.
-			return nil, c.run.fail(failed("%s is a string and is compared with a number: use cast(… as text)", c.table.Columns[term.column].Name))
+			return nil, t.conn.run.fail(failed("%s is a string and is compared with a number: use cast(… as text)", t.Columns[term.column].Name))
 		}
 		if err != nil || !exact {
 			return ranges, err

@@ -13,6 +13,9 @@
 // Keys and indexes only narrow the rows that are read. SQLite checks every condition again, so a
 // range may be too wide but never too narrow. types.go maps the values in both directions.
 //
+// A statement over one table is prepared with the index that matches the most leading columns. If another
+// may be better (rivals.go), each execution compares them for its values (trial.go) and its limit (demand.go).
+//
 // SQLite orders a join by our estimates. They come from a sample of each table (statistics.go), and
 // a table that is looked up often moves into memory (hash.go). implied.go adds conditions that let a
 // join filter early. Before SQLite groups rows, a hash table merges the equal ones (merge_rewrite.go).

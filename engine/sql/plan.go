@@ -132,6 +132,11 @@ type plan struct {
 	tableRows float64
 	weight    float64 // the cost of each row
 
+	implied []int    // the constraints that repeat the condition of a partial index
+	fixed   int      // the leading columns that have an equality or a list
+	unique  bool     // those columns identify a row
+	contest *contest // nil if it has no rivals (rivals.go)
+
 	ordered    bool
 	rows, cost float64
 }
@@ -161,15 +166,11 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 		}
 	}
 	e := estimator{s, checks}
-	best := t.plan(nil, e, terms, info)
-	var repeated []int
-	for _, x := range t.Indexes {
-		constraints, usable := t.repeats(x, info)
-		if p := t.plan(x, e, terms, info); usable && p.withSort() < best.withSort() && !t.inWindows() {
-			best, repeated = p, constraints
-		}
-	}
-	if best.index == nil && len(best.terms) == 0 {
+	best := t.choose(e, terms, info)
+	scans := best.index == nil && len(best.terms) == 0
+	// A hash table would lose a descending order, and is useless for a table that is read once.
+	keepsOrder := scans && best.desc && t.conn.run.statement.queriesAround(t.Name) != nil
+	if scans && !keepsOrder {
 		best.hash(e, terms, info)
 	}
 	for _, c := range checks {
@@ -189,11 +190,14 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 		}
 	}
 	arguments := len(best.terms) + len(best.checks)
-	for _, i := range repeated { // like checks, they must be allowed to remove rows
+	for _, i := range best.implied { // like checks, they must be allowed to remove rows
 		if info.ConstraintUsage[i].ArgvIndex == 0 {
 			arguments++
 			info.ConstraintUsage[i].ArgvIndex = arguments
 		}
+	}
+	if best.contest != nil {
+		best.contest.askForValues(info, arguments)
 	}
 	info.IdxNum, info.OrderByConsumed = len(t.conn.plans), best.ordered
 	if t.conn.run.explain { // the library copies this text for each lookup
@@ -202,9 +206,9 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	info.EstimatedCost, info.EstimatedRows = best.cost, int64(math.Ceil(best.rows))
 	best.sorts = best.ordered && len(info.OrderBy) > 0 && !best.hashed
 	// A hash table has its rows in the ascending order of the key.
-	best.repeats = repeated == nil && len(best.terms) > 0 && !slices.ContainsFunc(best.terms, func(c term) bool { return c.op != equal }) &&
+	best.repeats = best.implied == nil && len(best.terms) > 0 && !slices.ContainsFunc(best.terms, func(c term) bool { return c.op != equal }) &&
 		(!best.sorts || best.index == nil && !best.desc)
-	best.used, best.tableRows = t.used(info.ColumnsUsed), s.rows
+	best.tableRows = s.rows
 	if r := t.conn.run; r.hasJoin() {
 		best.audience = audience{r.statement, t.Table, r.filters[t.Table] == nil}
 	}
@@ -293,14 +297,14 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 }
 
 func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.IndexInfo) *plan {
-	p := &plan{index: x, weight: 1}
+	p := &plan{index: x, weight: 1, used: t.used(info.ColumnsUsed)}
 	sorted, searchable := t.Key, t.Key
 	if x != nil {
 		sorted = slices.Concat(x.Columns, t.Key)
 		if searchable = sorted; x.Unique {
 			searchable = x.Columns
 		}
-		if slices.ContainsFunc(t.used(info.ColumnsUsed), func(column int) bool { return !slices.Contains(sorted, column) }) {
+		if slices.ContainsFunc(p.used, func(column int) bool { return !slices.Contains(sorted, column) }) {
 			p.weight = fetchWeight
 		}
 	}
@@ -317,6 +321,8 @@ func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.I
 	for fixed < len(searchable) && (use(searchable[fixed], equal, same, isNull) || use(searchable[fixed], in)) {
 		fixed++
 	}
+	p.fixed = fixed
+	p.unique = fixed == len(searchable) && !slices.ContainsFunc(p.terms, t.findsNulls)
 	// Without a sample, each column is assumed to divide the rows by the same factor. After an
 	// index's own columns, the whole key counts as one more.
 	parts := len(searchable)
@@ -343,6 +349,27 @@ func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.I
 	p.rows = max(1, p.rows*e.rest(p, terms))
 	p.ordered, p.desc = t.follows(info.OrderBy, sorted[:fixed], sorted[fixed:])
 	return p
+}
+
+// findsNulls reports whether a term may match nulls, of which even a unique index has many.
+func (t *table) findsNulls(c term) bool {
+	return (c.op == isNull || c.op == same) && t.Columns[c.column].Optional
+}
+
+func byCost(a, b *plan) int { return cmp.Compare(a.withSort(), b.withSort()) }
+
+// byMatch puts the plan first that matches the most leading columns. Without a sample, that says more than a guessed cost.
+func byMatch(a, b *plan) int { return cmp.Or(cmp.Compare(b.matched(), a.matched()), byCost(a, b)) }
+
+// matched counts the columns that narrow the read. One with a range counts half.
+func (p *plan) matched() float64 {
+	switch {
+	case p.unique:
+		return math.Inf(1)
+	case len(p.terms) > p.fixed:
+		return float64(p.fixed) + 0.5
+	}
+	return float64(p.fixed)
 }
 
 // withSort adds the cost of sorting, which SQLite adds only after we have chosen.

@@ -31,6 +31,9 @@ type Rows struct {
 	seen   []uint // by column: a bit for each lang.Kind among its values
 	done   bool
 	misfit string // why a value of the present row doesn't fit its target
+
+	request *Request // to start again with another plan
+	begun   bool
 }
 
 func (r *Rows) start(request *Request) error {
@@ -68,6 +71,7 @@ func (r *Rows) start(request *Request) error {
 		return invalid("the SELECT has %d values for %d columns", len(r.names), len(d.into))
 	}
 	r.values, r.seen = make([]value.Value, len(r.names)), make([]uint, len(r.names))
+	r.request, r.run.args = request, args
 	for i, v := range args {
 		if err := bind(s.Stmt, i+1, v); err != nil {
 			return err
@@ -78,8 +82,13 @@ func (r *Rows) start(request *Request) error {
 
 // Next moves to the next row. It returns false at the end and after an error.
 func (r *Rows) Next() bool {
-	if !r.done && r.Err() == nil {
+	switch {
+	case r.done || r.Err() != nil:
+	case r.begun:
 		r.fail(guard(r.step))
+	default:
+		r.begun = true
+		r.fail(guard(r.firstStep))
 	}
 	return !r.done && r.Err() == nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/schema"
+	"lockstep/engine/value"
 )
 
 // DefaultMaxRows is the default limit on the rows that one statement reads.
@@ -66,7 +67,9 @@ type run struct {
 	explain   bool
 	derived   *derived // nil unless it is a part of a statement that writes
 	filters   map[*schema.Table]engine.RowFilter
+	args      []value.Value // of the statement's params
 	joins
+	choosing
 
 	rowsRead, cost, polled uint64
 	memory                 int

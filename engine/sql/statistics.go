@@ -21,6 +21,7 @@ type statistics struct {
 	columns [][]value.Value // by column, then by row of the sample; nil for one that was left out
 	weights []float64       // by row of the sample
 	runs    []int
+	widths  []int // by column: the bytes of all its values in the sample
 
 	revision int64
 	made     time.Time
@@ -38,6 +39,7 @@ const (
 	// leastRows keeps a plan usable for a table that grows while the plan is kept.
 	leastRows = 20
 
+	leastWidthBytes = 6 // of a typical number in a sort
 	sampledColumns  = 64
 	sampledText     = 64       // bytes of a value
 	statisticsBytes = 16 << 20 // of all that a Pool keeps
@@ -80,7 +82,7 @@ func (t *table) statistics() (*statistics, error) {
 	return r.statistics[t.Table], nil
 }
 
-// hasJoin reports whether the statement may read several tables. Others need no statistics.
+// hasJoin reports whether the statement may read several tables. Others are prepared without statistics.
 func (r *run) hasJoin() bool {
 	if s := r.statement; s != r.inspected {
 		// The authorizer doesn't hear of a table if only USING reads it.
@@ -188,8 +190,12 @@ func takeSample(view *engine.View, t *schema.Table) (*statistics, error) {
 			chosen = append(chosen, column)
 		}
 	}
+	s.widths = make([]int, len(s.columns))
 	rows, err := view.Sample(t, func(run int, weight float64, row value.Value) {
 		s.runs, s.weights = append(s.runs, run), append(s.weights, weight)
+		for column := range t.Columns {
+			s.widths[column] += max(leastWidthBytes, row.Field(column).Size().Bytes)
+		}
 		for _, column := range chosen {
 			v := shortened(row.Field(column))
 			s.columns[column], s.bytes = append(s.columns[column], v), s.bytes+memoryOf(v)
@@ -265,6 +271,29 @@ func (s *statistics) distinct(columns []int) float64 {
 	// The more values were seen only once, the more were missed.
 	unseen := max(0, 1-float64(len(s.runs))/s.found)
 	return float64(len(seen)) / (1 - unseen*once/sightings)
+}
+
+// widthOf estimates the bytes that some columns have in one row.
+func (s *statistics) widthOf(columns []int) float64 {
+	bytes := 0
+	for _, column := range columns {
+		bytes += s.widths[column]
+	}
+	return float64(bytes) / float64(max(1, len(s.runs)))
+}
+
+// rowsThatMeet estimates the rows that meet some conditions. It returns 0 if the sample has none.
+func (s *statistics) rowsThatMeet(conditions []condition) float64 {
+	var passed, all float64
+	uncharged := new(run)
+	for i, weight := range s.weights {
+		all += weight
+		fails := func(c condition) bool { return s.has(c.column) && !c.allows(uncharged, s.columns[c.column][i]) }
+		if !slices.ContainsFunc(conditions, fails) {
+			passed += weight
+		}
+	}
+	return s.found * passed / max(1, all)
 }
 
 // share estimates the part of the rows that pass some checks.
