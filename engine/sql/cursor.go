@@ -28,6 +28,7 @@ type cursor struct {
 	rows   *engine.Cursor
 	ranges []engine.Range // not started yet, ascending
 	checks []check
+	screen []condition // of entries, before the checks
 	valid  bool
 	given  int // rows before the present one
 
@@ -50,6 +51,9 @@ func (c *cursor) Filter(number int, _ string, args ...sqlite3.Value) (err error)
 		if err := c.open(p); err != nil {
 			return c.run.fail(err)
 		}
+	}
+	if c.screen, err = c.table.entryConditions(c.plan, args); err != nil {
+		return err
 	}
 	if c.hashed, c.checks = nil, c.plan.checks; c.plan.repeats && c.setEqual(args) {
 		return c.run.fail(c.lookUp())
@@ -293,6 +297,9 @@ func (c *cursor) advance(begun bool) (err error) {
 		}
 		if begun = c.rows.Valid(); begun && err == nil {
 			passed++
+			c.valid, err = c.run.meets(c.rows, c.screen)
+		}
+		if c.valid {
 			c.valid, err = c.run.passes(c.rows, c.checks)
 		}
 		if c.lookups != nil {

@@ -135,7 +135,10 @@ type plan struct {
 	implied []int    // the constraints that repeat the condition of a partial index
 	fixed   int      // the leading columns that have an equality or a list
 	unique  bool     // those columns identify a row
-	contest *contest // nil if it has no rivals (rivals.go)
+	contest *contest // nil if the values of an execution change nothing (rivals.go)
+
+	beforeFetch  []int // the columns of an entry, if the statement needs its row too
+	sortsEntries bool  // SQLite must sort, but only by those columns
 
 	ordered    bool
 	rows, cost float64
@@ -305,7 +308,7 @@ func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.I
 			searchable = x.Columns
 		}
 		if slices.ContainsFunc(p.used, func(column int) bool { return !slices.Contains(sorted, column) }) {
-			p.weight = fetchWeight
+			p.weight, p.beforeFetch = fetchWeight, sorted
 		}
 	}
 	use := func(column int, ops ...operator) bool {
@@ -348,6 +351,10 @@ func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.I
 	}
 	p.rows = max(1, p.rows*e.rest(p, terms))
 	p.ordered, p.desc = t.follows(info.OrderBy, sorted[:fixed], sorted[fixed:])
+	needsRow := func(o sqlite3.IndexOrderBy) bool {
+		return o.Column < 0 || !slices.Contains(p.beforeFetch, t.order[o.Column])
+	}
+	p.sortsEntries = !p.ordered && !slices.ContainsFunc(info.OrderBy, needsRow)
 	return p
 }
 

@@ -78,28 +78,29 @@ func (t *table) choose(e estimator, terms []term, info *sqlite3.IndexInfo) *plan
 	case r.choice.made:
 		if at := slices.IndexFunc(plans, func(p *plan) bool { return p.index == r.choice.index }); at >= 0 {
 			chosen = *plans[at]
+			chosen.contest = t.newContest(plans[at], nil, terms, info)
 		}
 	default:
 		chosen.contest = t.newContest(usual, plans, terms, info)
-		r.statement.contested = chosen.contest != nil
+		r.statement.contested = chosen.contest != nil && len(chosen.contest.plans) > 1
 	}
 	// We have preferred it for better reasons than its guessed cost, so that must not deter SQLite.
 	chosen.cost = min(chosen.cost, cheapest.cost)
 	return &chosen
 }
 
-// newContest returns nil if no values could make another plan better, or if the read may be repeated with other values.
+// newContest returns nil if no values could make another plan better or save fetches, or if the read may be repeated with other values.
 func (t *table) newContest(usual *plan, plans []*plan, terms []term, info *sqlite3.IndexInfo) *contest {
 	if usual.unique || len(info.Constraint) > maxConstraints {
 		return nil
 	}
 	rivals := []*plan{usual}
 	for _, p := range plans {
-		if !slices.ContainsFunc(rivals, p.neverBeats) {
+		if !slices.ContainsFunc(rivals, func(other *plan) bool { return p.neverBeats(other, terms) }) {
 			rivals = append(rivals, p)
 		}
 	}
-	if len(rivals) == 1 {
+	if len(rivals) == 1 && !slices.ContainsFunc(terms, usual.screens) {
 		return nil
 	}
 	queries := t.conn.run.statement.queriesAround(t.Name)
@@ -110,9 +111,12 @@ func (t *table) newContest(usual *plan, plans []*plan, terms []term, info *sqlit
 }
 
 // neverBeats reports whether another plan is as good for all values.
-func (p *plan) neverBeats(other *plan) bool {
+func (p *plan) neverBeats(other *plan, terms []term) bool {
 	savesSort := p.ordered && !other.ordered
-	return p == other || p.includes(other) && p.weight >= other.weight && !savesSort
+	screensMore := slices.ContainsFunc(terms, func(t term) bool { return p.screens(t) && !slices.Contains(other.beforeFetch, t.column) })
+	sortsSooner := p.sortsEntries && !other.sortsEntries && !other.ordered
+	savesFetches := other.weight == fetchWeight && (p.weight < fetchWeight || screensMore || sortsSooner)
+	return p == other || p.includes(other) && !savesSort && !savesFetches
 }
 
 // includes reports whether the plan's ranges have all rows of another's.

@@ -172,6 +172,7 @@ func skewedStatement(t *tradeTable, form, values *rand.Rand) *Request {
 func TestTheChosenPlanCostsAtMostThreeTimesTheBest(t *testing.T) {
 	for seed := range uint64(*planSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 0))
 			table := skewedTable(rng)
 			g := tradeGroup(t, []*tradeTable{table}, true)
@@ -202,7 +203,6 @@ func (g *group) comparePlans(request *Request) {
 			chosen = forced.work
 		}
 	}
-	g.Logf("RATIO %.2f %.2f", float64(chosen)/float64(best), float64(free.work)/float64(best))
 	// A trial may go about as far with each of five plans as with the best.
 	if chosen > 3*best || free.work-chosen > 5*best {
 		g.Errorf("%s %v costs %d, and %d with its trial, but the best plan %d: %s", request.Text, request.Positional, chosen, free.work, best, plan)

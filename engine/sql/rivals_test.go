@@ -122,6 +122,14 @@ func TestAParamWithoutAnIndexKeepsTheDescendingOrderOfTheKey(t *testing.T) {
 	}
 }
 
+func TestAnEntryThatFailsAConditionFetchesNoRow(t *testing.T) {
+	request := &Request{Text: "select * from visits where customer <= 49 and room = 'r' and id in (1, 2)"}
+	const entries = 300 // are counted in the trial, and then read
+	if got := visits(t).measure(request, choice{}); len(got.lines) != 2 || got.work > 4*entries {
+		t.Errorf("%+v", got)
+	}
+}
+
 func BenchmarkShortReads(b *testing.B) {
 	g := visits(b)
 	for _, condition := range []string{"tenant = 1 and id = 7", "customer = 7", "customer <= 15", "true order by customer limit 10"} {

@@ -9,14 +9,13 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"lockstep/engine"
-	"lockstep/engine/value"
 )
 
 // A trial counts the entries in the ranges of several plans. It always continues with the plan that has
 // cost least so far, and that plan wins when it reaches its end. So the work is in proportion to the best
 // plan, and rare values, which a sample would miss, are judged exactly. If all plans are long, the sample decides.
 
-// These are in the planner's costs.
+// Costs are those of the planner.
 const (
 	trivialCost = 160  // up to which the usual plan is taken without a look at its rivals
 	turnCost    = 32   // that a plan adds before the others get their turn
@@ -24,26 +23,11 @@ const (
 	sortWeight  = 2    // to sort a row
 	// A rival must be cheaper by this factor. That shortens the trial, and keeps the plan steady.
 	rivalMargin = 1.5
+	// displacingShare of the rows are assumed to displace another in a sort with a limit. SQLite fetches only those.
+	displacingShare = 0.25
 	// sortedRowBytes is what a row takes in a sort besides its values.
 	sortedRowBytes = 8
 )
-
-// condition is a term with its values in one execution.
-type condition struct {
-	check
-	list []value.Value // of an IN, ascending
-}
-
-func (c *condition) allows(r *run, v value.Value) bool {
-	if c.op != in {
-		return c.check.allows(r, v)
-	}
-	if v.IsNull() {
-		return false
-	}
-	_, found := slices.BinarySearchFunc(c.list, v, byValue)
-	return found
-}
 
 // trial compares the plans of a contest for one execution.
 type trial struct {
@@ -62,14 +46,16 @@ type entrant struct {
 	margin float64
 	rows   *engine.Cursor // nil before its first turn
 	ranges []engine.Range // not started yet
-	rest   []condition    // to try on each entry
+	stages
+	kept float64 // the rows that its sort keeps, if it can judge them by their entries; otherwise infinite
 
-	seeks, entries, matches float64
-	ended                   bool
+	seeks, entries, fetches, matches float64
+	ended                            bool
 }
 
 func (e *entrant) cost() float64 {
-	cost := e.seeks*startWeight + e.entries*e.plan.weight
+	fetches := min(e.fetches, e.kept+e.fetches*displacingShare)
+	cost := e.seeks*startWeight + e.entries + fetches*(e.plan.weight-1)
 	if !e.plan.ordered {
 		cost += e.matches * sortWeight
 	}
@@ -94,12 +80,14 @@ func (t *table) winner(k *contest, args []sqlite3.Value) (*plan, error) {
 	if readsOnlyWanted && tr.wanted*usual.weight <= trivialCost {
 		return usual, nil
 	}
+	conditions, ok, err := t.conditions(k, args)
+	if !ok {
+		return usual, err
+	}
+	tr.conditions = conditions
 	entrants := tr.entrants()
 	if len(entrants) == 1 {
 		return usual, nil
-	}
-	if ok, err := tr.readConditions(); !ok {
-		return usual, err
 	}
 	best, err := tr.count(entrants)
 	if errors.Is(err, errLongTrial) {
@@ -120,14 +108,22 @@ func (t *table) winner(k *contest, args []sqlite3.Value) (*plan, error) {
 // it would make a transaction conflict with more writes, and a live query run more often.
 func (t *trial) entrants() []*entrant {
 	usual, recorded := t.plans[0], t.view != t.run.view
-	list := []*entrant{{plan: usual, margin: 1}}
+	list := []*entrant{t.newEntrant(usual, 1)}
 	for _, p := range t.plans[1:] {
 		wider := p.includes(usual) && !usual.includes(p)
 		if !recorded || !wider {
-			list = append(list, &entrant{plan: p, margin: rivalMargin})
+			list = append(list, t.newEntrant(p, rivalMargin))
 		}
 	}
 	return list
+}
+
+func (t *trial) newEntrant(p *plan, margin float64) *entrant {
+	e := &entrant{plan: p, margin: margin, stages: p.stagesOf(t.conditions), kept: math.Inf(1)}
+	if p.sortsEntries && len(e.ofRow) == 0 && !t.demand.grouped {
+		e.kept = t.wanted
+	}
+	return e
 }
 
 // risksRowLimit reports whether a rival is faster, but reads so many more rows that it might be refused.
@@ -135,43 +131,6 @@ func (t *trial) risksRowLimit(rival, usual *entrant) bool {
 	const sampleError = 2
 	nearLimit := t.run.MaxRows > 0 && float64(t.run.rowsBefore)+rival.entries*sampleError > float64(t.run.MaxRows)
 	return nearLimit && rival.entries > usual.entries
-}
-
-// readConditions gives the terms their values. It reports false for an equality with another type,
-// which a rival that promises an order might have to refuse.
-func (t *trial) readConditions() (ok bool, err error) {
-	for _, term := range t.terms {
-		values, exact, err := term.values(t.table.kinds[term.column], t.args[t.arguments[term.constraint]])
-		switch {
-		case err != nil, !exact && (term.op == equal || term.op == same):
-			return false, err
-		case !exact:
-		case term.op == in || len(values) == 0:
-			term.op = in
-			t.conditions = append(t.conditions, condition{check: check{term: term}, list: values})
-		case values[0].IsNull():
-			term.op = isNull
-			t.conditions = append(t.conditions, condition{check: check{term: term}})
-		default:
-			if c, ok := term.check(values[0]); ok {
-				t.conditions = append(t.conditions, condition{check: c})
-			}
-		}
-	}
-	return true, nil
-}
-
-// split returns the conditions that a plan's ranges meet, and the others.
-func (t *trial) split(p *plan) (met, rest []condition) {
-	for _, c := range t.conditions {
-		narrows := slices.ContainsFunc(p.terms, func(own term) bool { return own.constraint == c.constraint })
-		if narrows || slices.Contains(p.implied, c.constraint) {
-			met = append(met, c)
-		} else {
-			rest = append(rest, c)
-		}
-	}
-	return met, rest
 }
 
 // count returns the cheapest entrant, or errLongTrial.
@@ -192,14 +151,8 @@ func (t *trial) enter(e *entrant) (err error) {
 		if e.cost() > trialCost {
 			return errLongTrial
 		}
-		return t.run.charge(1) // nothing is decoded, but the deadline must apply
+		return t.run.charge(1) // this is little work, but the deadline must apply
 	})
-	// Matches matter if they end the read, or if sorting them is most of its cost.
-	stopsEarly := p.ordered && !math.IsInf(t.wanted, 1)
-	mostlySorts := !p.ordered && p.weight < sortWeight
-	if stopsEarly || mostlySorts {
-		_, e.rest = t.split(p)
-	}
 	args := make([]sqlite3.Value, len(p.terms))
 	for i, term := range p.terms {
 		args[i] = t.args[t.arguments[term.constraint]]
@@ -234,11 +187,17 @@ func (t *trial) advance(e *entrant, cost float64) (err error) {
 	return err
 }
 
-// match counts an entrant's present row if it meets the other conditions.
+// match counts how far an entrant's present entry gets through the conditions.
 func (t *trial) match(e *entrant) error {
-	for i := range e.rest {
-		v, err := e.rows.Value(e.rest[i].column)
-		if err != nil || !e.rest[i].allows(t.run, v) {
+	if ok, err := t.run.meets(e.rows, e.ofEntry); !ok {
+		return err
+	}
+	e.fetches++
+	// Matches are worth reading rows if they end the read, or if sorting them is most of its cost.
+	stopsEarly := e.plan.ordered && !math.IsInf(t.wanted, 1)
+	mostlySorts := !e.plan.ordered && e.plan.weight < sortWeight
+	if stopsEarly || mostlySorts {
+		if ok, err := t.run.meets(e.rows, e.ofRow); !ok {
 			return err
 		}
 	}
@@ -258,17 +217,18 @@ func (t *trial) estimate(entrants []*entrant) (*entrant, error) {
 		if e.ended {
 			continue
 		}
-		met, _ := t.split(e.plan)
-		entries := s.rowsThatMeet(met)
+		entries := s.rowsThatMeet(e.ofRange)
+		fetched := (s.rowsThatMeet(slices.Concat(e.ofRange, e.ofEntry)) + e.fetches) / max(1, entries+e.entries)
 		if e.plan.ordered && matches > t.wanted {
 			// Matches often lie together, like the orders of one day. So the pace so far says more than their share.
 			entries = min(entries, e.entries*t.wanted/max(e.matches, math.SmallestNonzeroFloat32))
 		}
 		e.seeks += float64(len(e.ranges))
 		e.entries = max(e.entries, entries)
+		e.fetches = max(e.fetches, e.entries*fetched)
 		e.matches = max(e.matches, matches)
 		// Among plans whose rows the sample misses, the one whose turn was next must have no advantage.
-		e.entries += max(0, trialCost-e.cost()) / e.plan.weight
+		e.seeks += max(0, trialCost-e.cost()) / startWeight
 	}
 	ordered := slices.DeleteFunc(slices.Clone(entrants), func(e *entrant) bool { return !e.plan.ordered })
 	sortBytes := min(matches, t.wanted) * (sortedRowBytes + s.widthOf(t.plans[0].used))
