@@ -25,6 +25,8 @@ const (
 	trialMerges = 16
 	// mergedRowBytes is for a row's place in the map.
 	mergedRowBytes = 48
+	// usualMergedRows is about how many narrow rows fit into memory.
+	usualMergedRows = 250_000
 )
 
 // mergingCursor reads a mergingTable. It is at a row of merged, or else at the inner cursor's.

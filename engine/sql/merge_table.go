@@ -150,6 +150,28 @@ func (t *mergingTable) BestIndex(info *sqlite3.IndexInfo) error {
 	}
 	p.limits = t.askForLimits(info)
 	t.plans[info.IdxNum] = p
+	return t.estimateMerged(p, info)
+}
+
+// estimateMerged tells SQLite how few rows a join will get, so that it may prefer to read this table first.
+func (t *mergingTable) estimateMerged(p *mergePlan, info *sqlite3.IndexInfo) error {
+	s, err := t.inner.statistics()
+	if err != nil {
+		return t.inner.conn.run.fail(err)
+	}
+	var differing []int
+	for _, column := range p.columns {
+		if p.limits[column] == nil {
+			differing = append(differing, t.inner.order[column])
+		}
+	}
+	if len(differing) == 0 {
+		return nil
+	}
+	perValue, known := s.rowsPerValue(differing)
+	if groups := s.rows / perValue; known && groups < usualMergedRows {
+		info.EstimatedRows = min(info.EstimatedRows, int64(groups)+int64(usualMergeLimits.after))
+	}
 	return nil
 }
 
