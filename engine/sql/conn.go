@@ -54,6 +54,7 @@ type conn struct {
 type statementKey struct {
 	prefix, text, types string
 	choice              choice
+	unmerged            bool
 }
 
 // statement is a prepared statement.
@@ -168,7 +169,7 @@ func (c *conn) table(name string) *schema.Table {
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.
 func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
-	key := statementKey{prefix, text, r.types, c.run.choice}
+	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged}
 	if s := c.statements[key]; s != nil {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())

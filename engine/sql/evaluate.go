@@ -184,6 +184,7 @@ func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilt
 		return nil, err
 	}
 	o := e.Options
+	o.unmerged = true                           // transactions read too few rows to pay for it
 	if o.inTransaction = true; e.byKey == nil { // the windows of a batch have their own limit
 		o.rowsBefore = e.rowsRead
 	}

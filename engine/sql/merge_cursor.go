@@ -9,15 +9,15 @@ import (
 	"lockstep/engine/value"
 )
 
-// mergeLimits bound the effort of merging. Only tests choose others.
-type mergeLimits struct {
+// mergeBudget bounds the effort of merging. Only tests choose another.
+type mergeBudget struct {
 	// after is how many rows of a read stay unmerged. Short reads gain nothing, and may end early.
 	after int
 	// bytes is the part of hashBytes that merged rows may take. When it is used up, SQLite gets them, and merging begins anew.
 	bytes int
 }
 
-var usualMergeLimits = mergeLimits{after: 256, bytes: hashBytes * 3 / 4}
+var usualMergeBudget = mergeBudget{after: 256, bytes: hashBytes * 3 / 4}
 
 const (
 	// If fewer than trialMerges of the first trialRows find an equal one, there are more groups than fit into memory.
@@ -73,12 +73,13 @@ func (c *mergingCursor) Next() error {
 	}
 	c.release()
 	r := c.inner.run
-	limits := cmp.Or(r.merging, usualMergeLimits)
-	// A transaction would conflict with each row that is read ahead in vain.
-	if c.read < limits.after || c.gaveUp || r.inTransaction || c.inner.EOF() {
+	budget := cmp.Or(r.merging, usualMergeBudget)
+	// In the order of its groups, SQLite may stop after any of them. Later rows must not make it fail.
+	mayStop := c.inner.plan.sorts && r.statement.stopsEarly
+	if c.read < budget.after || c.gaveUp || mayStop || c.inner.EOF() {
 		return nil
 	}
-	return r.fail(c.merge(min(limits.bytes, hashBytes-r.hashBytes)))
+	return r.fail(c.merge(min(budget.bytes, hashBytes-r.hashBytes)))
 }
 
 func (c *mergingCursor) nextInner() error {
@@ -92,9 +93,7 @@ func (c *mergingCursor) merge(maxBytes int) error {
 	rows := 0
 	for ; !c.inner.EOF() && c.bytes < maxBytes; rows++ {
 		isFutile := rows == trialRows && rows-len(c.merged) < trialMerges
-		// In the order of its groups, SQLite may stop after any of them.
-		isFarAhead := c.inner.plan.sorts && rows >= min(c.read-rows, trialRows)
-		if isFutile || isFarAhead {
+		if isFutile {
 			break
 		}
 		if err := c.mergeRow(byKey); err != nil {
@@ -104,7 +103,9 @@ func (c *mergingCursor) merge(maxBytes int) error {
 			return err
 		}
 	}
-	c.gaveUp = rows == 0 || rows >= trialRows && len(c.merged) > rows*3/4
+	savesLittle := rows >= trialRows && len(c.merged) > rows*3/4
+	lacksMemory := rows == 0
+	c.gaveUp = savesLittle || lacksMemory
 	return nil
 }
 

@@ -40,7 +40,7 @@ func (c *conn) withMerging(s *statement, text string) (string, error) {
 	has := func(words []string) bool {
 		return slices.ContainsFunc(s.tokens, func(t token) bool { return slices.Contains(words, unquoted(t.text)) })
 	}
-	if c.run.inTransaction || !has(mergedAggregates) || has(wordsAgainstMerging) {
+	if c.run.unmerged || !has(mergedAggregates) || has(wordsAgainstMerging) {
 		return text, nil
 	}
 	var tree ast.Node = s.tree
@@ -121,12 +121,18 @@ func (c *conn) chooseMerging(q *ast.SelectQuery, defined []string, isOutermost b
 			continue
 		}
 		m := &merging{query: q, from: from, table: newTable(c, t), settled: map[ast.Node]bool{}}
-		if m.rewriteAll(calls) && len(m.table.order)+len(m.layout.subtotals) < maxMergingColumns {
+		if m.rewriteAll(calls) && m.formsGroups() && len(m.table.order)+len(m.layout.subtotals) < maxMergingColumns {
 			m.findLimited()
 			return m
 		}
 	}
 	return nil
+}
+
+// formsGroups is false if the aggregates may belong to an outer query, or to a window that nothing uses.
+func (m *merging) formsGroups() bool {
+	isInResult := func(e edit) bool { return e.Pos() < m.query.From[0].Pos() }
+	return len(m.query.GroupBy) > 0 || slices.ContainsFunc(m.edits, isInResult)
 }
 
 func isNamedByItsText(column *ast.ResultColumn) bool {
@@ -182,10 +188,12 @@ func (m *merging) rewrite(call *ast.FuncCall) bool {
 	}
 	arg := bare(call.Args[0])
 	column, isOwn := m.columnOf(arg)
-	kind := m.table.kinds[m.table.order[column]]
-	switch {
-	case !isOwn || isMinOrMax(call) && !slices.Contains(orderedKinds, kind):
-		return isMinOrMax(call) // that ignores equal rows too
+	if !isOwn {
+		return isMinOrMax(call) // those ignore equal rows too
+	}
+	switch kind := m.table.kinds[m.table.order[column]]; {
+	case isMinOrMax(call) && !slices.Contains(orderedKinds, kind):
+		return true
 	case name == "count":
 		return m.replace(call, fmt.Sprintf("ifnull(sum(%s), 0)", m.layout.add(countOfValues, column)))
 	case name == "avg" && kind == lang.KInt:
@@ -205,9 +213,12 @@ func (m *merging) rewrite(call *ast.FuncCall) bool {
 
 // replace gives a whole call another text, unless it has a FILTER.
 func (m *merging) replace(call *ast.FuncCall, text string) bool {
+	if call.Filter != nil {
+		return false
+	}
 	m.edits.replace(call, " "+text+" ")
 	m.settled[call] = true
-	return call.Filter == nil
+	return true
 }
 
 // columnOf returns SQLite's number for the table's column that an expression names.
@@ -223,7 +234,7 @@ func (m *merging) columnOf(e ast.Node) (column int, ok bool) {
 		}
 	}
 	column = slices.IndexFunc(m.table.order[:len(m.table.Columns)], func(at int) bool { return m.table.Columns[at].Name == lower(name) })
-	return max(column, 0), column >= 0
+	return column, column >= 0
 }
 
 // findLimited notes the columns that the query only compares with constant limits, as in placed >= ?.

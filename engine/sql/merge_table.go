@@ -14,6 +14,10 @@ import (
 // maxMergingColumns is how many columns have their own bit when SQLite tells which ones it uses.
 const maxMergingColumns = 62
 
+// maxSubtotal keeps huge ints in their order, because that decides whether SQLite's sum overflows on its way.
+// All subtotals that fit into memory stay below the largest int.
+const maxSubtotal = 1 << 42
+
 type subtotalKind uint8
 
 const (
@@ -32,7 +36,7 @@ type subtotal struct {
 
 func (s subtotal) isCount() bool { return s.kind == countOfRows || s.kind == countOfValues }
 
-// combine returns the subtotal of two. ok is false after an overflow, and for the wrong types that early languages could store.
+// combine returns the subtotal of two. ok is false for a sum that is too large, and for the wrong types that early languages could store.
 func (s subtotal) combine(a, b value.Value) (both value.Value, ok bool) {
 	switch {
 	case b.IsNull():
@@ -48,8 +52,8 @@ func (s subtotal) combine(a, b value.Value) (both value.Value, ok bool) {
 		}
 		return a, ok
 	case a.Kind() == value.Int:
-		sum := a.Int() + b.Int()
-		return value.OfInt(sum), (sum > a.Int()) == (b.Int() > 0)
+		areSmall := -maxSubtotal < min(a.Int(), b.Int()) && max(a.Int(), b.Int()) < maxSubtotal
+		return value.OfInt(a.Int() + b.Int()), areSmall
 	case a.Kind() == value.Decimal:
 		return value.AddDecimal(a, b)
 	}
@@ -170,7 +174,7 @@ func (t *mergingTable) estimateMerged(p *mergePlan, info *sqlite3.IndexInfo) err
 	}
 	perValue, known := s.rowsPerValue(differing)
 	if groups := s.rows / perValue; known && groups < usualMergedRows {
-		info.EstimatedRows = min(info.EstimatedRows, int64(groups)+int64(usualMergeLimits.after))
+		info.EstimatedRows = min(info.EstimatedRows, int64(groups)+int64(usualMergeBudget.after))
 	}
 	return nil
 }

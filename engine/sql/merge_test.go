@@ -61,11 +61,6 @@ procedures:
 	return g
 }
 
-// unmerged adds a word that rules merging out.
-func unmerged(text string) string {
-	return strings.Replace(text, "select ", "select 'random' is null, ", 1)
-}
-
 func drawReport(r *rand.Rand) string {
 	one := func(list string) string {
 		all := strings.Split(list, "|")
@@ -111,17 +106,18 @@ func TestMergedRowsGiveTheSameResults(t *testing.T) {
 	for seed := range *mergeSeeds {
 		r := rand.New(rand.NewPCG(seed, 0))
 		text := drawReport(r)
-		o := Options{merging: mergeLimits{after: 1 + r.IntN(5), bytes: 1 << (8 + r.IntN(10))}}
+		o := Options{merging: mergeBudget{after: 1 + r.IntN(5), bytes: 1 << (8 + r.IntN(10))}}
 		if r.IntN(4) == 0 {
 			o.Access = onlySome
 		}
 		params := []value.Value{value.OfInt(1 + r.Int64N(3))}
-		want, wantColumns, wantErr := g.query(&Request{Text: unmerged(text), Positional: params}, o)
-		got, columns, err := g.query(&Request{Text: strings.Replace(text, "select ", "select 0, ", 1), Positional: params}, o)
+		got, columns, err := g.query(&Request{Text: text, Positional: params}, o)
+		o.unmerged = true
+		want, wantColumns, wantErr := g.query(&Request{Text: text, Positional: params}, o)
 		if err != nil && wantErr != nil {
 			continue
 		}
-		if err != nil || wantErr != nil || !slices.Equal(got, want) || !slices.Equal(columns[1:], wantColumns[1:]) {
+		if err != nil || wantErr != nil || !slices.Equal(got, want) || !slices.Equal(columns, wantColumns) {
 			t.Fatalf("seed %d: %s\ngot  %v %v %v\nwant %v %v %v", seed, text, columns, got, err, wantColumns, want, wantErr)
 		}
 		answered++
@@ -141,8 +137,8 @@ var usualReports = []string{
 
 func TestReportsDoNotGiveEachRowToSQLite(t *testing.T) {
 	g := salesGroup(t, 10_000)
-	cost := func(text string) uint64 {
-		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{}))
+	cost := func(text string, o Options) uint64 {
+		rows := must(g.pool.Query(g.view, &Request{Text: text}, o))
 		defer rows.Close()
 		for rows.Next() {
 		}
@@ -152,7 +148,7 @@ func TestReportsDoNotGiveEachRowToSQLite(t *testing.T) {
 		return rows.Cost()
 	}
 	for _, text := range usualReports {
-		if with, without := cost(text), cost(unmerged(text)); with > without*3/4 {
+		if with, without := cost(text, Options{}), cost(text, Options{unmerged: true}); with > without*3/4 {
 			t.Errorf("%s costs %d, and %d without merging", text, with, without)
 		}
 	}
@@ -194,9 +190,9 @@ func BenchmarkReports(b *testing.B) {
 		b.Run(fmt.Sprint(i), func(b *testing.B) {
 			var took [2]time.Duration
 			for b.Loop() {
-				for way, text := range []string{text, unmerged(text)} {
+				for way, o := range []Options{{}, {unmerged: true}} {
 					began := time.Now()
-					if _, _, err := g.query(&Request{Text: text}, Options{}); err != nil {
+					if _, _, err := g.query(&Request{Text: text}, o); err != nil {
 						b.Fatal(err)
 					}
 					took[way] += time.Since(began)
@@ -204,5 +200,29 @@ func BenchmarkReports(b *testing.B) {
 			}
 			b.ReportMetric(took[0].Seconds()/took[1].Seconds(), "merged/unmerged")
 		})
+	}
+}
+
+func TestMergingLeavesTheseAlone(t *testing.T) {
+	g := salesGroup(t, 2000)
+	for text, o := range map[string]Options{
+		// The aggregates are not those of the query that reads the table.
+		"select count(*) over () from sales window w as (order by sum(items)) limit 1":                                       {},
+		"with c as (select count(distinct sales.status) m from sales u) select (select count(*) + max(m) from c) from sales": {},
+		// Reading ahead would exceed the limit.
+		"select customer, count(*) from sales group by customer limit 15": {MaxRows: 400},
+	} {
+		got, _, err := g.query(&Request{Text: text}, o)
+		o.unmerged = true
+		want, _, wantErr := g.query(&Request{Text: text}, o)
+		if err != nil || wantErr != nil || !slices.Equal(got, want) {
+			t.Errorf("%s\ngot %v, %v, want %v, %v", text, got, err, want, wantErr)
+		}
+	}
+}
+
+func TestHugeIntsKeepTheOrderOfTheirSum(t *testing.T) {
+	if _, ok := (subtotal{kind: sumOfValues}).combine(value.OfInt(1e17), value.OfInt(1e17)); ok {
+		t.Error("they are merged, so the sum may overflow before it meets the negative rows between them")
 	}
 }

@@ -56,7 +56,8 @@ type Options struct {
 	rereadsByKey  bool          // that applies only under its windowed name
 	inTransaction bool
 	rowsBefore    uint64      // that the transaction has read
-	merging       mergeLimits // zero: the usual ones
+	merging       mergeBudget // zero: the usual one
+	unmerged      bool        // SQLite gets each row by itself
 }
 
 // run is the state of one execution of a statement.

@@ -11,7 +11,7 @@ const (
 	// A copy that has entries to apply can't take over.
 	paceWindow = 300 * time.Millisecond
 	// quietRevisions is how many transactions a node may execute in that time and still count as quiet.
-	quietRevisions = 10
+	quietRevisions = 2
 )
 
 // paceFacts is what the primary sees of its node and a schema change at one moment.
