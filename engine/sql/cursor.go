@@ -29,6 +29,7 @@ type cursor struct {
 	ranges []engine.Range // not started yet, ascending
 	checks []check
 	screen []condition // of entries, before the checks
+	cutoff *cutoff     // may be nil
 	valid  bool
 	given  int // rows before the present one
 
@@ -52,6 +53,7 @@ func (c *cursor) Filter(number int, _ string, args ...sqlite3.Value) (err error)
 			return c.run.fail(err)
 		}
 	}
+	c.cutoff = nil
 	if c.screen, err = c.table.entryConditions(c.plan, args); err != nil {
 		return err
 	}
@@ -302,6 +304,9 @@ func (c *cursor) advance(begun bool) (err error) {
 		if c.valid {
 			c.valid, err = c.run.passes(c.rows, c.checks)
 		}
+		if c.valid {
+			c.valid, err = c.cutoff.admits(c.rows)
+		}
 		if c.lookups != nil {
 			c.lookups.spent += c.plan.weight * float64(passed)
 			c.found += passed
@@ -313,6 +318,9 @@ func (c *cursor) advance(begun bool) (err error) {
 func (c *cursor) Next() error {
 	if c.given++; c.hashed != nil {
 		return c.run.fail(c.moveTo(c.hashed.next(c.row)))
+	}
+	if c.given == cutoffAfter && c.plan.sortedBy != nil {
+		c.cutoff = c.table.newCutoff(*c.plan.sortedBy)
 	}
 	return c.advance(true)
 }
@@ -329,6 +337,11 @@ func (c *cursor) encoded(column int) []byte {
 
 func (c *cursor) Column(ctx sqlite3.Context, n int) (err error) {
 	column := c.table.order[n]
+	if c.cutoff != nil && column == c.cutoff.column {
+		if err := c.cutoff.note(c.rows, c.given); err != nil {
+			return c.run.fail(err)
+		}
+	}
 	kind, encoded := c.table.kinds[column], c.encoded(column)
 	if text, ok := value.ShortText(encoded); ok && kind == lang.KString {
 		ctx.ResultText(unsafe.String(unsafe.SliceData(text), len(text))) // SQLite copies it, and ResultRawText would too

@@ -166,6 +166,14 @@ func (d demand) rows(args []value.Value) float64 {
 
 // countIn returns the value of a limit or an offset.
 func countIn(e ast.Expr, args []value.Value) float64 {
+	count, known := exactCountIn(e, args)
+	if !known {
+		return assumedLimit
+	}
+	return float64(count)
+}
+
+func exactCountIn(e ast.Expr, args []value.Value) (count int64, known bool) {
 	text := ""
 	switch e := bare(e).(type) {
 	case *ast.Literal:
@@ -176,8 +184,5 @@ func countIn(e ast.Expr, args []value.Value) float64 {
 		}
 	}
 	count, err := strconv.ParseInt(strings.Trim(text, `"`), 10, 64)
-	if err != nil {
-		return assumedLimit
-	}
-	return float64(count)
+	return count, err == nil
 }

@@ -19,6 +19,7 @@
 // SQLite orders a join by our estimates. They come from a sample of each table (statistics.go), and
 // a table that is looked up often moves into memory (hash.go). implied.go adds conditions that let a
 // join filter early. Before SQLite groups rows, a hash table merges the equal ones (merge_rewrite.go).
+// A sort with a limit gets only the rows that may still be among the first (cutoff.go).
 //
 // A statement has one connection and one view to itself. Opening a connection takes much longer
 // than reading a row, so a Pool keeps a few of them with their prepared statements. A connection

@@ -137,8 +137,9 @@ type plan struct {
 	unique  bool     // those columns identify a row
 	contest *contest // nil if the values of an execution change nothing (rivals.go)
 
-	beforeFetch  []int // the columns of an entry, if the statement needs its row too
-	sortsEntries bool  // SQLite must sort, but only by those columns
+	beforeFetch  []int     // the columns of an entry, if the statement needs its row too
+	sortsEntries bool      // SQLite must sort, but only by those columns
+	sortedBy     *sortedBy // nil if no cutoff can apply (cutoff.go)
 
 	ordered    bool
 	rows, cost float64
@@ -212,6 +213,7 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	best.repeats = best.implied == nil && len(best.terms) > 0 && !slices.ContainsFunc(best.terms, func(c term) bool { return c.op != equal }) &&
 		(!best.sorts || best.index == nil && !best.desc)
 	best.tableRows = s.rows
+	best.sortedBy = t.sortedBy(best, info)
 	if r := t.conn.run; r.hasJoin() {
 		best.audience = audience{r.statement, t.Table, r.filters[t.Table] == nil}
 	}
