@@ -36,7 +36,8 @@ func (t *table) sortedBy(p *plan, info *sqlite3.IndexInfo) *sortedBy {
 	}
 	column := t.order[info.OrderBy[0].Column]
 	hasOurOrder := slices.Contains(orderedKinds, t.kinds[column]) || t.kinds[column] == lang.KString
-	if !hasOurOrder || column == t.RevisionIndex() || slices.Contains(t.Key, column) {
+	needsFetch := p.beforeFetch != nil && !slices.Contains(p.beforeFetch, column) // SQLite may reject an entry without its row
+	if !hasOurOrder || needsFetch || column == t.RevisionIndex() || slices.Contains(t.Key, column) {
 		return nil
 	}
 	return &sortedBy{column, info.OrderBy[0].Desc}

@@ -15,11 +15,14 @@ func TestALimitGivesThePartOfTheWholeSort(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		one := func(all ...string) string { return all[r.IntN(len(all))] }
 		text := fmt.Sprintf("select %s, total as t from sales where %s order by %s %s, %s",
-			one("id", "*", "items, items + 1", "distinct status", "id, count(*) over ()", "id, rank() over (order by items)"),
+			one("id", "*", "items, items + 1", "id, count(*) over ()", "id, rank() over (order by items)"),
 			one("1", "1", "status = 'paid'", "id % 7 = 0", "total * 2 < 40", "abs(t) < 20", "items + 0 < 2", "customer in (1, 2, 3, 4, 5, 6, 7, 8)",
 				"(customer < 9 or id > 400)", "(status, items) in (values ('paid', 1), ('paid', 2), ('open', 3))", "status || '' = 'open'"),
 			one("total", "t", "placed", "items", "weight", "status", "status collate nocase", "-items", "customer"),
 			one("", "desc", "desc", "nulls last", "desc nulls first"), one("id", "id desc", "weight, id"))
+		if r.IntN(20) == 0 {
+			text = "select distinct status, total from sales order by total desc, status"
+		}
 		all, _, err := g.query(&Request{Text: text}, Options{})
 		if err != nil {
 			t.Fatalf("seed %d: %s: %v", seed, text, err)

@@ -291,6 +291,9 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 			collation := info.Collation(i)
 			usable = usable && strings.EqualFold(collation, sqlTypes[kind].collation)
 		}
+		if op == in && kind == lang.KString && t.conn.run.statement.mayCollateList() {
+			continue
+		}
 		if v, err := info.RHSValue(i); err == nil && kind == lang.KString && op != isNull && v.Type() != sqlite3.TEXT {
 			continue // a number narrows nothing
 		}
@@ -299,6 +302,11 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 		}
 	}
 	return list
+}
+
+// mayCollateList reports whether a subquery may give the list of an IN a collation, of which SQLite doesn't tell.
+func (s *statement) mayCollateList() bool {
+	return slices.ContainsFunc(s.tokens, func(t token) bool { return t.open >= 0 && strings.EqualFold(t.text, "collate") })
 }
 
 func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.IndexInfo) *plan {

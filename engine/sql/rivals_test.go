@@ -140,3 +140,18 @@ func BenchmarkShortReads(b *testing.B) {
 		})
 	}
 }
+
+// SQLite doesn't tell the collation of an IN's list.
+func TestAListKeepsItsCollation(t *testing.T) {
+	g := numbers(t, 100)
+	for _, condition := range []string{
+		`name in (select value collate nocase from json_each('["NAME7"]'))`,
+		`name > 'a' and name in (select 'NAME7' collate nocase)`,
+		`(name = 'NAME7' collate nocase or name = 'NAME' collate nocase)`,
+	} {
+		lines, _, err := g.query(&Request{Text: "select n from numbers where " + condition}, Options{})
+		if err != nil || len(lines) != 1 {
+			t.Errorf("%s finds %v, %v", condition, lines, err)
+		}
+	}
+}
