@@ -33,8 +33,8 @@ type executionCount struct {
 
 // executions counts an attempt that has lost some parts once, both before and after their repair.
 func (o otherAttempts) executions() executionCount {
-	partial := o.standIns - o.whole
-	return executionCount{WithReceipts: o.standIns, All: o.whole + max(partial, o.repaired)}
+	mayBeRepaired := o.standIns - o.unrepaired
+	return executionCount{WithReceipts: o.standIns, All: o.unrepaired + max(mayBeRepaired, o.repaired)}
 }
 
 // compareExecutions refuses a further part with an id, unless another group has executed that id more often.
@@ -48,7 +48,7 @@ func (rp *Repairer) compareExecutions(ctx context.Context, group string, loss pa
 		return &api.Problem{Code: code, Group: group, Detail: detail}
 	}
 	command := fmt.Sprintf("lockstep group repair %s@%d", group, loss.Revision)
-	var unanswered error
+	var unanswered, mayBeBehind error
 	for _, other := range groupsToCompare(group, loss, own.commits) {
 		there, err := rp.askExecutions(ctx, other, loss)
 		switch {
@@ -59,12 +59,12 @@ func (rp *Repairer) compareExecutions(ctx context.Context, group string, loss pa
 			return nil
 		case there.All > here: // a remembered repair may be from an earlier use of the id, so the operator decides
 			const format = "but group %s has executed that id %d times: run %s --apply --again, unless your application uses an id more than once"
-			return refuse("in_doubt", fmt.Sprintf(format, other, there.All, command))
+			mayBeBehind = refuse("in_doubt", fmt.Sprintf(format, other, there.All, command))
 		}
 	}
 	const format = "and no other group remembers more of them: run %s --discard; " +
 		"if the id is older than their key_retention, check their data first, and use --apply --again if they have more"
-	return cmp.Or(unanswered, refuse("in_doubt", fmt.Sprintf(format, command)))
+	return cmp.Or(mayBeBehind, unanswered, refuse("in_doubt", fmt.Sprintf(format, command)))
 }
 
 // groupsToCompare returns the other groups that are known to take part in a loss's transaction.

@@ -53,7 +53,7 @@ func (rp *Repairer) settleIfLater(ctx context.Context, c *replica.Replica, r *co
 type otherAttempts struct {
 	commits     []*coordinator.Record // the manifests in its receipts
 	standIns    int                   // how many of them the group has executed, perhaps instead of the loss
-	whole       int                   // those among these of which it has lost no part
+	unrepaired  int                   // those among these that are whole, or whose rest is still listed
 	repaired    int                   // how many parts with the id repairs have applied
 	isUndecided bool
 }
@@ -73,6 +73,16 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 	if others.repaired, err = v.TimesRepaired(loss); err != nil {
 		return others, err
 	}
+	var listed []participant.Loss
+	err = v.Losses(func(l participant.Loss) bool {
+		if l.ID == loss.ID && l.Coordinator == loss.Coordinator {
+			listed = append(listed, l)
+		}
+		return true
+	})
+	if err != nil {
+		return others, err
+	}
 
 	key := []byte(loss.ID.Key)
 	scanErr := v.Receipts(func(receipt participant.Receipt) bool {
@@ -87,9 +97,10 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 			others.commits = append(others.commits, r)
 			if mayStandIn(c.Group, r, receipt.Decided, loss) {
 				others.standIns++
-			}
-			if receipt.Status == participant.Committed && receipt.Parts >= len(partsIn(c.Group, r)) {
-				others.whole++
+				isItsRest := func(l participant.Loss) bool { return !mayStandIn(c.Group, r, receipt.Decided, l) }
+				if receipt.Parts >= len(partsIn(c.Group, r)) || slices.ContainsFunc(listed, isItsRest) {
+					others.unrepaired++
+				}
 			}
 		}
 		return true

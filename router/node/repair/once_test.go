@@ -42,9 +42,14 @@ func TestWhichCommitsMayStandInForALoss(t *testing.T) {
 }
 
 func TestAPartlyLostAttemptCountsOnce(t *testing.T) {
-	for repaired := range 2 {
-		if got := (otherAttempts{standIns: 2, whole: 1, repaired: repaired}).executions().All; got != 2 {
-			t.Errorf("beside a whole one, and after %d repairs, the count is %d", repaired, got)
+	for name, attempts := range map[string]otherAttempts{
+		"listed, beside a whole one":    {standIns: 2, unrepaired: 2},
+		"repaired, beside a whole one":  {standIns: 2, unrepaired: 1, repaired: 1},
+		"repaired in an earlier format": {standIns: 2, unrepaired: 1},
+		"listed, beside a repaired one": {standIns: 1, unrepaired: 1, repaired: 1},
+	} {
+		if got := attempts.executions().All; got != 2 {
+			t.Errorf("%s: the count is %d", name, got)
 		}
 	}
 }
