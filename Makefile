@@ -151,6 +151,11 @@ worlds:
 histories:
 	go test ./router/node/internal/heal -count=1 -run Invariants -heal.seeds 1000 -timeout 1h
 
+# Compare chosen plans with all others, and merged or skipped rows with whole sorts, for many seeds. Takes minutes.
+.PHONY: plans
+plans:
+	go test ./engine/sql -count=1 -plan.seeds 300 -merge.seeds 20000 -timeout 1h
+
 # Compare runs in batches with single transactions, for 1,000 seeds. Takes minutes.
 batches:
 	go test ./engine/sql -count=1 -run ARunDoes -v -batches.seeds 1000 -timeout 1h
