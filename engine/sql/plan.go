@@ -306,7 +306,17 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 
 // mayCollateList reports whether a subquery may give the list of an IN a collation, of which SQLite doesn't tell.
 func (s *statement) mayCollateList() bool {
-	return slices.ContainsFunc(s.tokens, func(t token) bool { return t.open >= 0 && strings.EqualFold(t.text, "collate") })
+	for _, t := range s.tokens {
+		if !strings.EqualFold(t.text, "collate") {
+			continue
+		}
+		for open := t.open; open >= 0; open = s.tokens[open].open {
+			if slices.Contains([]string{"select", "with", "values"}, strings.ToLower(s.tokens[open+1].text)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.IndexInfo) *plan {
