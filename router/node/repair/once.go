@@ -96,16 +96,25 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 		if r.ID == loss.ID && r.Coordinator.Name == loss.Coordinator {
 			others.commits = append(others.commits, r)
 			if mayStandIn(c.Group, r, receipt.Decided, loss) {
-				others.standIns++
-				isItsRest := func(l participant.Loss) bool { return !mayStandIn(c.Group, r, receipt.Decided, l) }
-				if receipt.Parts >= len(partsIn(c.Group, r)) || slices.ContainsFunc(listed, isItsRest) {
-					others.unrepaired++
-				}
+				listed = others.addStandIn(c.Group, r, receipt.Decided, listed)
 			}
 		}
 		return true
 	})
 	return others, errors.Join(err, scanErr)
+}
+
+// addStandIn counts an executed commit. It returns the listed losses without that commit's rest, which other attempts resemble.
+func (o *otherAttempts) addStandIn(group string, r *coordinator.Record, decided participant.Decided, listed []participant.Loss) []participant.Loss {
+	o.standIns++
+	rest := slices.IndexFunc(listed, func(l participant.Loss) bool { return !mayStandIn(group, r, decided, l) })
+	if rest >= 0 {
+		listed = slices.Delete(listed, rest, rest+1)
+	}
+	if rest >= 0 || decided.Parts >= len(partsIn(group, r)) {
+		o.unrepaired++
+	}
+	return listed
 }
 
 // mayStandIn reports whether a group may have executed a commit with a loss's id instead of that loss.

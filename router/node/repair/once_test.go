@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"slices"
 	"testing"
 
 	"lockstep/engine/across/coordinator"
@@ -42,12 +43,23 @@ func TestWhichCommitsMayStandInForALoss(t *testing.T) {
 }
 
 func TestAPartlyLostAttemptCountsOnce(t *testing.T) {
-	for name, attempts := range map[string]otherAttempts{
-		"listed, beside a whole one":    {standIns: 2, unrepaired: 2},
-		"repaired, beside a whole one":  {standIns: 2, unrepaired: 1, repaired: 1},
-		"repaired in an earlier format": {standIns: 2, unrepaired: 1},
-		"listed, beside a repaired one": {standIns: 1, unrepaired: 1, repaired: 1},
+	part := coordinator.Part{Group: coordinator.Group{Name: "us"}, Document: []byte("part")}
+	commit := &coordinator.Record{Parts: []coordinator.Part{part, part}}
+	for name, c := range map[string]struct {
+		keptParts        []int // of each receipt
+		listed, repaired int
+	}{
+		"listed, beside a whole one":     {[]int{2, 1}, 1, 0},
+		"repaired, beside a whole one":   {[]int{2, 1}, 0, 1},
+		"repaired in an earlier format":  {[]int{2, 1}, 0, 0},
+		"listed, beside a repaired one":  {[]int{1}, 1, 1},
+		"listed, beside a repaired rest": {[]int{1, 1}, 1, 1},
 	} {
+		attempts := otherAttempts{repaired: c.repaired}
+		listed := slices.Repeat([]participant.Loss{{Documents: [][]byte{part.Document}}}, c.listed)
+		for _, parts := range c.keptParts {
+			listed = attempts.addStandIn("us", commit, participant.Decided{Status: participant.Committed, Parts: parts}, listed)
+		}
 		if got := attempts.executions().All; got != 2 {
 			t.Errorf("%s: the count is %d", name, got)
 		}
