@@ -52,10 +52,13 @@ func (rp *Repairer) settleIfLater(ctx context.Context, c *replica.Replica, r *co
 // otherAttempts is what a group knows of the other attempts with a loss's id.
 type otherAttempts struct {
 	commits     []*coordinator.Record // the manifests in its receipts
-	standIns    int                   // how many of them the group has executed, perhaps instead of the loss
+	standIns    []*coordinator.Record // those that the group has executed, perhaps instead of the loss
 	unrepaired  int                   // those among these that are whole, or whose rest is still listed
 	repaired    int                   // how many parts with the id repairs have applied
+	isRest      bool                  // the loss completes a commit of which the group has the first parts
 	isUndecided bool
+
+	receiptsSince uint64 // see engine.View.ReceiptsSince
 }
 
 func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAttempts, err error) {
@@ -64,6 +67,7 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 		return others, err
 	}
 	defer v.Close()
+	others.receiptsSince = v.ReceiptsSince()
 	prepared, err := v.Prepared()
 	if err != nil {
 		return others, err
@@ -97,6 +101,8 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 			others.commits = append(others.commits, r)
 			if mayStandIn(c.Group, r, receipt.Decided, loss) {
 				listed = others.addStandIn(c.Group, r, receipt.Decided, listed)
+			} else if receipt.Decided.Status == participant.Committed {
+				others.isRest = true
 			}
 		}
 		return true
@@ -106,7 +112,7 @@ func otherAttemptsOf(c *replica.Replica, loss participant.Loss) (others otherAtt
 
 // addStandIn counts an executed commit. It returns the listed losses without that commit's rest, which other attempts resemble.
 func (o *otherAttempts) addStandIn(group string, r *coordinator.Record, decided participant.Decided, listed []participant.Loss) []participant.Loss {
-	o.standIns++
+	o.standIns = append(o.standIns, r)
 	rest := slices.IndexFunc(listed, func(l participant.Loss) bool { return !mayStandIn(group, r, decided, l) })
 	if rest >= 0 {
 		listed = slices.Delete(listed, rest, rest+1)

@@ -1,7 +1,9 @@
 package repair
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"lockstep/engine/across/coordinator"
@@ -60,8 +62,39 @@ func TestAPartlyLostAttemptCountsOnce(t *testing.T) {
 		for _, parts := range c.keptParts {
 			listed = attempts.addStandIn("us", commit, participant.Decided{Status: participant.Committed, Parts: parts}, listed)
 		}
-		if got := attempts.executions().All; got != 2 {
+		if got := attempts.executions(executionsQuery{}).All; got != 2 {
 			t.Errorf("%s: the count is %d", name, got)
+		}
+	}
+}
+
+func TestTheAdviceForASecondPartWithAnID(t *testing.T) {
+	at := func(revision uint64) *coordinator.Record {
+		return &coordinator.Record{Parts: []coordinator.Part{{Group: coordinator.Group{Name: "us"}, PreparedAt: revision}, {Group: coordinator.Group{Name: "eu"}}}}
+	}
+	executed := func(commits ...*coordinator.Record) otherAttempts {
+		return otherAttempts{commits: commits, standIns: commits, unrepaired: len(commits)}
+	}
+	with := func(o otherAttempts, isRest bool, repaired int) otherAttempts {
+		o.isRest, o.repaired = isRest, repaired
+		return o
+	}
+	for name, c := range map[string]struct {
+		us, eu otherAttempts
+		want   string
+	}{
+		"each has one attempt":         {executed(at(100)), executed(at(101)), "@7 --discard"},
+		"the other has both":           {executed(at(100)), executed(at(100), at(101)), "<nil>"},
+		"the other remembers longer":   {executed(at(100)), executed(at(5), at(101)), "@7 --apply --again, unless"},
+		"half of an attempt is there":  {with(executed(at(100)), true, 0), executed(at(101)), "<nil>"},
+		"the same, after a repair":     {with(executed(at(100)), true, 1), executed(at(101)), "@7 --apply --again"},
+		"the other groups are unknown": {with(executed(), false, 1), executed(at(100), at(101)), "no longer knows the other groups"},
+	} {
+		err := c.us.compare("us", participant.Loss{Coordinator: "us", Revision: 7}, func(string) (executionCount, error) {
+			return c.eu.executions(executionsQuery{Asker: "us", ReceiptsSince: 50}), nil
+		})
+		if got := fmt.Sprint(err); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s", name, got)
 		}
 	}
 }
