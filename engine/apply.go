@@ -204,6 +204,9 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		}
 		if m.stale {
 			m.revision--
+			if m.opt.Conflict != nil && o.Step != "" {
+				m.opt.Conflict(o.Step)
+			}
 			return outcome.Reply{Kind: outcome.Held, Outcome: outcome.Outcome{Code: o.Code, Step: o.Step, Message: o.Message}}, nil
 		}
 	}

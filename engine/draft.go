@@ -199,10 +199,7 @@ func (d *Draft) End(columns []program.ResultColumn, plain []int, warnings []stri
 	return err
 }
 
-var (
-	usesID       = regexp.MustCompile(`\btx\s*\.\s*id\b`)
-	usesRevision = regexp.MustCompile(`\btx\s*\.\s*revision\b`)
-)
+var usesID = regexp.MustCompile(`\btx\s*\.\s*id\b`)
 
 // Complete gives the next row of the present statement its defaults, so that the log has those that the node has seen.
 func (d *Draft) Complete(fields []value.Value, given []bool) error {
@@ -215,7 +212,7 @@ func (d *Draft) complete(t *schema.Table, number int, fields []value.Value, give
 		switch {
 		case given[i] || c.Default == nil:
 			continue
-		case usesRevision.MatchString(c.Default.Source()):
+		case program.UsesRevision(c.Default):
 			return &program.Abort{Code: program.CodeInvalid, Step: d.Step(), Message: "the default of " + t.Name + "." + c.Name +
 				" has the transaction's revision, which SQL can't read before the commit: give the column a value, or read the table in another transaction"}
 		case d.ID.IsZero() && usesID.MatchString(c.Default.Source()):

@@ -42,6 +42,8 @@ type Options struct {
 	// and the time of its entry. Rate limits of callers, which are not part of the state,
 	// use it. The token is valid only during the call.
 	Spent func(token string, cost uint64, atMillis int64)
+	// Conflict, if not nil, is called with the key at which a SQL transaction has met a change. It affects no result.
+	Conflict func(key string)
 	// Observer, if not nil, learns of the programs in the entries that Local proposed.
 	Observer Observer
 }

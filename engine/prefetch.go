@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/keys"
 	"lockstep/engine/keyspace"
+	"lockstep/engine/program"
 )
 
 // sortedReader is a Store that reads many ascending keys faster than one by one.
@@ -89,7 +90,7 @@ func (m *Machine) knownKeys(take func(key []byte) bool) {
 	taken, size := 0, 0
 	for i := 0; i < len(m.items) && taken < prefetchRows && size < prefetchBytes; i++ {
 		it := &m.items[i]
-		if it.Proc < 0 || len(it.Params) > keys.MaxKey {
+		if it.Proc < 0 && !program.IsDirect(it.Source) || len(it.Params) > keys.MaxKey {
 			continue // binding it twice would cost more than a read
 		}
 		prog, params, ok := m.bind(m.compiled, it)

@@ -154,7 +154,10 @@ func (m *Machine) speculateItems(e *executor, b *entry.Batch, wanted bool) {
 // guess executes an item, keeps the result in g, and undoes the item's changes.
 func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entry.Item, nowMillis int64, wanted bool) {
 	prog, params, ok := e.bind(c, it)
-	if !ok || prog.Scans || prog.ImportsInto() != nil || prog.Operation != nil || prog.UsesTopics() || prog.UsesTimers {
+	if !ok || prog.IsDirect() && e.callers.format < FormatTenants {
+		return
+	}
+	if prog.Scans || prog.ImportsInto() != nil || prog.Operation != nil || prog.UsesTopics() || prog.UsesTimers {
 		return
 	}
 	e.rows.BeginForked()
@@ -162,8 +165,8 @@ func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entr
 	o, err := e.attempt(b, it, prog, params, nowMillis, wanted)
 	g.footprint = e.rows.TakeFootprint()
 	g.cost, g.written = e.meter.Used, e.written
-	if err != nil {
-		return // the error recurs in the item's turn, and is reported there
+	if err != nil || e.stale {
+		return // that recurs in the item's turn, and is reported there
 	}
 	if !wanted {
 		o.Result = e.arena.Keep(o.Result)

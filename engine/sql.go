@@ -17,28 +17,39 @@ import (
 // One node evaluates the statements of a SQL transaction on a snapshot (Draft). The log has what they
 // read and the rows to write, but no SQL. Each replica reads the same keys again (certify.go). If it
 // finds the same revisions, the transaction happens here in the log. If not, nothing is recorded.
+// Simple writes by key need no snapshot: the log has their expressions instead (program.Direct).
 
 // digestBytes is the length of the digests in an Evaluation.
 const digestBytes = 16
 
 // runSQL runs a SQL transaction on the rows that its caller may write.
 func (e *executor) runSQL(it *entry.Item, prog *program.Program, rows program.State) (result value.Value, abort *program.Abort, err error) {
+	run := program.NewSQLRun(&e.frame, rows, &e.limits, e.markSQL)
+	if prog.IsDirect() {
+		result, abort, err = run.RunDirect(prog, access.Denied)
+	} else {
+		result, abort, err = e.runEvaluated(it, prog, run)
+	}
+	if stale, ok := err.(*program.StaleError); ok {
+		e.stale = true
+		return value.Value{}, &program.Abort{Code: outcome.CodeStale, Step: stale.Key, Message: stale.Why}, nil
+	}
+	return result, abort, err
+}
+
+func (e *executor) runEvaluated(it *entry.Item, prog *program.Program, run *program.SQLRun) (result value.Value, abort *program.Abort, err error) {
 	ev := prog.Evaluation(e.frame.Slots[0])
 	if ev == nil {
 		return result, &program.Abort{Code: program.CodeInvalid, Step: "statements", Message: "the transaction does not fit the group's schema"}, nil
 	}
 	who := access.Who{Name: it.ID.Caller, Token: it.Token}
 	cost, err := e.certify(who, ev)
-	if run := program.NewSQLRun(&e.frame, rows, &e.limits, e.markSQL); err == nil && ev.Batch != nil {
+	if err == nil && ev.Batch != nil {
 		result, abort, err = e.runBatch(who, ev, run)
 	} else if err == nil {
 		result, abort, err = run.Run(ev, e.trying)
 	}
 	e.meter.Used += cost // it has its own limit
-	if stale, ok := err.(*program.StaleError); ok {
-		e.stale = true
-		return value.Value{}, &program.Abort{Code: outcome.CodeStale, Step: stale.Key, Message: stale.Why}, nil
-	}
 	return result, abort, err
 }
 

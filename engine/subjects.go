@@ -131,6 +131,8 @@ func (t subjectTable) formatFor(prog *program.Program) uint32 {
 	switch s := t.of(prog); {
 	case s != nil:
 		return max(s.since, prog.Operation.Since)
+	case prog.IsDirect():
+		return FormatTenants
 	case prog.IsSQL():
 		return FormatUpkeep
 	case prog.UsesTimers:

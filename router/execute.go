@@ -25,6 +25,15 @@ const (
 	attemptRoom = 200 * time.Millisecond
 )
 
+// path says who evaluates a SQL transaction. It is direct at most until the log declines it.
+type path int
+
+const (
+	undecided path = iota
+	direct         // the log
+	evaluated      // this node
+)
+
 // execution is a SQL transaction on the node that evaluates it. That needs no fresh snapshot, because the
 // log certifies its reads. If they are stale, it is evaluated again.
 type execution struct {
@@ -33,6 +42,7 @@ type execution struct {
 	call  *call
 	meter statementMeter
 
+	path      path
 	attempts  int
 	took      time.Duration // the last evaluation
 	heavy     bool          // it was
@@ -56,6 +66,9 @@ func (s *Server) execute(rq *Request) *api.Problem {
 			return p
 		}
 		return s.read(rq, f, x.dryRun)
+	}
+	if p, sent := x.sendToTurns(); sent {
+		return p
 	}
 	op, p := rq.NewOperation(x.build, "id")
 	if p == nil {
@@ -93,6 +106,14 @@ func evaluationFailed(err error) *api.Problem {
 // build evaluates the transaction. If others wait for a row that it competes for, it waits behind them.
 func (x *execution) build(catalog Catalog) (typed program.Typed, p *api.Problem) {
 	defer func() { typed.Keyed, x.refusal = x.tx.ID, p }()
+	x.meter.withoutReply(nil) // the last attempt may not have reached the log
+	if d := x.directForm(catalog); d != nil {
+		x.path = direct
+		x.meter.direct(x.call, d, catalog.Version())
+		x.letOthersPass(d)
+		return d.Typed, nil
+	}
+	x.path = evaluated
 	for c := x.call; p == nil; {
 		var d *engine.Draft
 		var err error
@@ -118,7 +139,6 @@ func (x *execution) build(catalog Catalog) (typed program.Typed, p *api.Problem)
 
 // attempt returns no draft if the log needs no evaluation to answer.
 func (x *execution) attempt(catalog Catalog) (typed program.Typed, d *engine.Draft, err error) {
-	x.meter.withoutReply(nil) // the last evaluation may not have reached the log
 	c := x.call
 	v, err := c.group.View(c.who)
 	if err != nil {
@@ -177,6 +197,10 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 // again prepares another attempt after the log has found stale reads, or returns why there is none.
 func (x *execution) again(stale *outcome.Outcome) *api.Problem {
 	c := x.call
+	if x.path == direct {
+		x.path = evaluated
+		return nil
+	}
 	if x.why = stale.Message; x.tx.Batches != nil && x.tx.Batches.Rows > 0 && stale.Step != "" { // fewer rows read less of other tables
 		x.tx.Batches.Rows = max(1, x.tx.Batches.Rows/4)
 	}

@@ -16,9 +16,10 @@ import (
 // statementMeter adds the statements of a SQL transaction to the statistics of calls. It keeps the figures of
 // an evaluation until its end is known, because only the log finds conflicts and most aborts.
 type statementMeter struct {
-	table *calls.Table // nil if the group keeps no statistics
-	draft *engine.Draft
+	table *calls.Table  // nil if the group keeps no statistics
+	draft *engine.Draft // nil for a direct transaction
 
+	caller           string
 	id               entry.ID
 	revision, schema uint64
 
@@ -31,14 +32,31 @@ type timedStatement struct {
 	nanos int64
 }
 
+func callsOf(f *localGroup) *calls.Table {
+	if group, counts := f.Group.(interface{ Calls() *calls.Table }); counts {
+		return group.Calls()
+	}
+	return nil
+}
+
+// direct notes the statements of a direct transaction. They take no time here, because the log evaluates them.
+func (m *statementMeter) direct(c *call, d *sql.Direct, schema uint64) {
+	if m.table = callsOf(c.group); m.table == nil {
+		return
+	}
+	m.draft, m.caller, m.schema = nil, c.who.Name, schema
+	for usage := range d.Usages {
+		m.uncounted = append(m.uncounted, timedStatement{StatementUsage: usage})
+	}
+}
+
 // begin starts the clock for an evaluation.
 func (m *statementMeter) begin(f *localGroup, d *engine.Draft) {
-	group, counts := f.Group.(interface{ Calls() *calls.Table })
-	if !counts {
+	if m.table = callsOf(f); m.table == nil {
 		return
 	}
 	at := d.View().Position()
-	m.table, m.draft = group.Calls(), d
+	m.draft, m.caller = d, d.Caller.Name
 	m.id, m.revision, m.schema = d.ID, at.Revision, at.Schema
 	m.began = m.table.Nanos()
 }
@@ -56,7 +74,13 @@ func (m *statementMeter) ended(usage sql.StatementUsage) {
 // replied counts an evaluation that the log has judged.
 func (m *statementMeter) replied(id entry.ID, reply *outcome.Reply) {
 	m.id = id
+	isDirect := m.draft == nil
+	if isDirect {
+		m.revision = reply.Outcome.Revision
+	}
 	switch o := &reply.Outcome; {
+	case isDirect && reply.Kind != outcome.Executed && o.Code != outcome.CodeHeld: // it is a retry, or another attempt follows
+		m.uncounted = m.uncounted[:0]
 	case o.Code == "":
 		m.count(nil, nil)
 	case reply.Kind == outcome.Held && o.Code == outcome.CodeStale:
@@ -113,7 +137,7 @@ func (m *statementMeter) count(abort *program.Abort, causes map[int]bool) {
 			continue
 		}
 		x := engine.Execution{ID: m.id, Used: s.Used, Nanos: s.nanos, Revision: m.revision, Schema: m.schema}
-		x.ID.Caller = m.draft.Caller.Name
+		x.ID.Caller = m.caller
 		if abort != nil && (causes[i] || len(causes) == 0) {
 			x.Abort = &program.Abort{Code: abort.Code, Step: program.StatementStep(i), Message: abort.Message}
 		}

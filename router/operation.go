@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/go-json-experiment/json"
 
@@ -41,12 +42,25 @@ func (rq *Request) NewOperation(build BuildFunc, ignored ...string) (*Operation,
 		return nil, p
 	}
 	if !rq.HasLines() {
-		var c value.Canonicalizer
-		if rounded, exact, err := c.Fingerprints(rq.body.b, ignored...); err == nil { // build reports the error
-			return &Operation{Key: key, Build: build, Fingerprint: rq.srv.cfg.fingerprint(rq.hashWith(rounded[:]), rq.hashWith(exact[:]))}, nil
+		if print, err := rq.fingerprintOfJSON(ignored); err == nil { // build reports the error
+			return &Operation{Key: key, Build: build, Fingerprint: print}, nil
 		}
 	}
 	return &Operation{Key: key, Build: build, Fingerprint: rq.hashWith(rq.body.b)}, nil
+}
+
+var canonicalizers = sync.Pool{New: func() any { return new(value.Canonicalizer) }}
+
+func (rq *Request) fingerprintOfJSON(ignored []string) (entry.Fingerprint, error) {
+	c := canonicalizers.Get().(*value.Canonicalizer)
+	defer canonicalizers.Put(c)
+	rounded, exact, err := c.Fingerprints(rq.body.b, ignored...)
+	ofRounded := rq.hashWith(rounded[:])
+	ofExact := ofRounded
+	if exact != rounded {
+		ofExact = rq.hashWith(exact[:])
+	}
+	return rq.srv.cfg.fingerprint(ofRounded, ofExact), err
 }
 
 // hashWith returns the fingerprint of the verb, the path and a body.

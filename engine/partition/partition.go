@@ -49,6 +49,8 @@ type Config struct {
 	Trace func(*program.Trace)
 	// Spent is called with the cost of callers' transactions (engine.Options).
 	Spent func(token string, cost uint64, atMillis int64)
+	// Conflict learns where SQL transactions conflict (engine.Options).
+	Conflict func(key string)
 	// Observer learns what programs use (engine.Options).
 	Observer engine.Observer
 	// Pacer limits scrubs, together with those of other replicas; nil: no limit.
@@ -161,7 +163,10 @@ func (p *Partition) Open(<-chan struct{}) (uint64, error) {
 }
 
 func (p *Partition) openMachine() (*engine.Machine, error) {
-	return engine.Open(watchedStore{machineStore{p.store}, &p.watches}, engine.Options{Local: p.cfg.Local, Everyone: p.cfg.Everyone, Until: p.cfg.Until, Cores: p.cfg.Cores, Memory: p.cfg.Memory, Env: p.cfg.Env, Trace: p.cfg.Trace, Spent: p.cfg.Spent, Observer: p.cfg.Observer})
+	return engine.Open(watchedStore{machineStore{p.store}, &p.watches}, engine.Options{
+		Local: p.cfg.Local, Everyone: p.cfg.Everyone, Until: p.cfg.Until, Cores: p.cfg.Cores, Memory: p.cfg.Memory, Env: p.cfg.Env,
+		Trace: p.cfg.Trace, Spent: p.cfg.Spent, Conflict: p.cfg.Conflict, Observer: p.cfg.Observer,
+	})
 }
 
 // loadMachine creates the machine from the contents of the store.

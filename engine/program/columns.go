@@ -3,6 +3,7 @@ package program
 import (
 	"errors"
 	"math"
+	"regexp"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/prose"
@@ -119,6 +120,11 @@ func (r *run) complete(at string, t *schema.Table, column int, given []bool, old
 	given[column] = true
 	return nil, nil
 }
+
+var txRevision = regexp.MustCompile(`\btx\s*\.\s*revision\b`)
+
+// UsesRevision reports whether a default, which may be nil, depends on the transaction's revision.
+func UsesRevision(x *lang.Expr) bool { return x != nil && txRevision.MatchString(x.Source()) }
 
 // EvalDefault evaluates a default for one of a transaction's rows, counted from 1. The row gets its own tx.id, like
 // a call of a run over a table, and tx.uuid and tx.random are derived from that. With 0, it has the transaction's.

@@ -28,7 +28,7 @@ type Program struct {
 	// NoPart names a procedure with parts: false that the program is or reaches. Empty: it may be a part.
 	NoPart string
 
-	KnownReads []KnownRead // only of procedures
+	KnownReads []KnownRead // only of procedures and direct SQL
 	Over       *Over       // nil unless it is a batch of a run over a table
 	Operation  *Operation  // nil unless the engine runs a function instead of steps
 
@@ -53,9 +53,10 @@ type Program struct {
 	warnings []schema.Problem // those that need the types of expressions
 	reviewed atomic.Bool      // refuseMisread has passed this inline program
 
-	converted *converted  // only in Compiled.conversions
-	importer  *importer   // nil unless it is a batch of an import
-	sqlTables []*SQLTable // nil unless it is a SQL transaction
+	converted *converted         // only in Compiled.conversions
+	importer  *importer          // nil unless it is a batch of an import
+	sqlTables []*SQLTable        // nil unless it is a SQL transaction
+	direct    []*directStatement // nil unless the log evaluates those
 
 	scratch *scratch
 }

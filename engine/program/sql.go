@@ -213,6 +213,9 @@ func (ev *Evaluation) Typed() Typed {
 
 // Evaluation decodes the params of a SQL transaction. It returns nil if they don't fit the program.
 func (p *Program) Evaluation(params value.Value) *Evaluation {
+	if p.IsDirect() {
+		return nil
+	}
 	ev := &Evaluation{Tables: p.sqlTables}
 	known := func(table int) bool { return 0 <= table && table < len(ev.Tables) }
 	wrong := func(s Statement) bool {
@@ -233,23 +236,40 @@ func (c *Compiled) compileSQL(source []byte) (*Program, *Refusal) {
 	if p := c.inline.get(lang.TxFull, source); p != nil {
 		return p, nil
 	}
+	compile := c.compileEvaluated
+	if IsDirect(source) {
+		compile = c.compileDirect
+	}
+	p := compile(source)
+	if p == nil { // only a rehearsal has another schema
+		return nil, refusal(CodeInvalid, "", "a table or a column of the SQL transaction is dropped or converted")
+	}
+	c.inline.put(lang.TxFull, source, p)
+	return p, nil
+}
+
+func (c *Compiled) compileEvaluated(source []byte) *Program {
 	p := c.builtIn("sql", sqlParams[:])
 	p.sqlTables, p.Scans, p.namesRows = []*SQLTable{}, true, true
 	for word := range strings.FieldsSeq(string(source[len(sqlPrefix):])) {
 		t := c.sqlTable(word)
-		if t == nil { // only a rehearsal has another schema
-			return nil, refusal(CodeInvalid, "", "a table or a column of the SQL transaction is dropped or converted")
+		if t == nil {
+			return nil
 		}
-		use := Use{Step: "statements", Table: t.Name, Writes: t.Writes}
-		if t.Deletes {
-			use.Deletes = t.Table
-		}
-		if p.sqlTables = append(p.sqlTables, t); !t.LookedUp {
-			p.uses = append(p.uses, use)
-		}
+		p.addSQLTable(t)
 	}
-	c.inline.put(lang.TxFull, source, p)
-	return p, nil
+	return p
+}
+
+func (p *Program) addSQLTable(t *SQLTable) {
+	use := Use{Step: "statements", Table: t.Name, Writes: t.Writes}
+	if t.Deletes {
+		use.Deletes = t.Table
+	}
+	p.sqlTables = append(p.sqlTables, t)
+	if !t.LookedUp {
+		p.uses = append(p.uses, use)
+	}
 }
 
 func (c *Compiled) sqlTable(word string) *SQLTable {

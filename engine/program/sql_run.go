@@ -134,11 +134,17 @@ func (r *SQLRun) statement(ev *Evaluation, i int) (rows []value.Value, abort *Ab
 	if s.Partial {
 		return nil, nil, nil
 	}
-	if abort, err = r.End(); abort == nil && s.Expect >= 0 && s.Expect != int64(len(s.Writes)) {
-		abort = &Abort{Code: CodeUnexpectedChanges, Step: r.at,
-			Message: "the number of changed rows is " + itoa(len(s.Writes)) + ", and expect_changes is " + strconv.FormatInt(s.Expect, 10)}
-	}
+	abort, err = r.endExpecting(s.Expect, len(s.Writes))
 	return rows, abort, err
+}
+
+func (r *SQLRun) endExpecting(expect int64, changes int) (*Abort, error) {
+	abort, err := r.End()
+	if abort == nil && expect >= 0 && expect != int64(changes) {
+		abort = &Abort{Code: CodeUnexpectedChanges, Step: r.at,
+			Message: "the number of changed rows is " + itoa(changes) + ", and expect_changes is " + strconv.FormatInt(expect, 10)}
+	}
+	return abort, err
 }
 
 func (r *SQLRun) returned(row value.Value, places []int) value.Value {
@@ -154,22 +160,35 @@ func (r *SQLRun) returned(row value.Value, places []int) value.Value {
 }
 
 func (s *Statement) result(rows []value.Value) value.Value {
-	shape, fields := changesShape, []value.Value{value.OfInt(int64(len(s.Writes)))}
-	if len(s.Columns) > 0 {
-		columns := make([]value.Value, len(s.Columns))
-		for i, c := range s.Columns {
-			columns[i] = value.OfObject(columnShape, []value.Value{value.OfString(c.Name), value.OfString(c.Type)})
-		}
-		shape, fields = rowsShape, append(fields, value.OfList(columns), value.OfList(rows))
+	result := statementResult(len(s.Writes), columnsValue(s.Columns), rows)
+	if len(s.Warnings) == 0 {
+		return result
 	}
-	if len(s.Warnings) > 0 {
-		var warnings []value.Value
-		for _, text := range s.Warnings {
-			warnings = append(warnings, value.OfString(text))
-		}
-		shape, fields = value.NewShape("statement", append(slices.Clip(shape.Fields), "warnings")), append(fields, value.OfList(warnings))
+	var warnings []value.Value
+	for _, text := range s.Warnings {
+		warnings = append(warnings, value.OfString(text))
 	}
-	return value.OfObject(shape, fields)
+	shape := value.NewShape("statement", append(slices.Clip(result.Shape().Fields), "warnings"))
+	return value.OfObject(shape, append(slices.Clip(result.Elems()), value.OfList(warnings)))
+}
+
+// columnsValue returns null for a statement without columns.
+func columnsValue(columns []ResultColumn) value.Value {
+	if len(columns) == 0 {
+		return value.Value{}
+	}
+	list := make([]value.Value, len(columns))
+	for i, c := range columns {
+		list[i] = value.OfObject(columnShape, []value.Value{value.OfString(c.Name), value.OfString(c.Type)})
+	}
+	return value.OfList(list)
+}
+
+func statementResult(changes int, columns value.Value, rows []value.Value) value.Value {
+	if columns.IsNull() {
+		return value.OfObject(changesShape, []value.Value{value.OfInt(int64(changes))})
+	}
+	return value.OfObject(rowsShape, []value.Value{value.OfInt(int64(changes)), columns, value.OfList(rows)})
 }
 
 // Begin starts the i-th statement, which writes a table unless that is nil.
@@ -193,15 +212,35 @@ func (r *SQLRun) Write(w Write) (value.Value, *Abort, error) {
 	return old, r.explain(abort), err
 }
 
+// writeFields is Write for the cells in r.fields.
+func (r *SQLRun) writeFields(kind WriteKind) (value.Value, *Abort, error) {
+	r.written++
+	key, old, abort, err := r.locateFields(kind)
+	if abort == nil && err == nil {
+		old, abort, err = r.change(kind, key, old)
+	}
+	return old, r.explain(abort), err
+}
+
+// newFields begins a row, which has no column yet.
+func (r *SQLRun) newFields() []value.Value {
+	clear(r.given)
+	return r.resetFields(len(r.table.Columns) + 1)
+}
+
 // locate decodes a write into r.fields, and reads its row.
 func (r *SQLRun) locate(w Write) (key []value.Value, old value.Value, abort *Abort, err error) {
 	t := r.table
 	r.written++
-	clear(r.given)
-	if !t.readCells(w.Cells, r.resetFields(len(t.Columns)+1), r.given) || w.Kind > Delete || !t.Writes || w.Kind == Delete && !t.Deletes {
+	if !t.readCells(w.Cells, r.newFields(), r.given) || w.Kind > Delete || !t.Writes || w.Kind == Delete && !t.Deletes {
 		return nil, old, r.misfit(), nil
 	}
-	if w.Kind != Delete { // which keeps its key
+	return r.locateFields(w.Kind)
+}
+
+func (r *SQLRun) locateFields(kind WriteKind) (key []value.Value, old value.Value, abort *Abort, err error) {
+	t := r.table
+	if kind != Delete { // which keeps its key
 		key = r.keyRoom[:0]
 	}
 	for _, c := range t.Key {

@@ -82,7 +82,10 @@ func (p *Pool) Evaluate(d *engine.Draft, tx *Transaction, o Options, preview boo
 // begin compiles a statement and checks its parameters.
 func (e *evaluation) begin(s *Statement, batched bool) (err error) {
 	e.result, e.seen, e.warnings, e.numbered = nil, nil, nil, false
-	e.write, err = e.compile(strings.TrimPrefix(s.Text, "\ufeff"), batched)
+	e.write, err = e.pool.compileWrite(e.draft.View().Compiled(), Options{Group: e.Group, Access: e.access}, s.Text, batched)
+	if err == nil && e.table != nil { // compiling checks that too, but the Pool may have the statement already
+		_, err = e.access(e.table)
+	}
 	switch {
 	case err != nil:
 		e.draft.Begin(nil, false, -1)
@@ -94,9 +97,6 @@ func (e *evaluation) begin(s *Statement, batched bool) (err error) {
 	}
 	if e.draft.Begin(e.table, e.kind == program.Delete, s.Expect); e.table == nil {
 		return nil
-	}
-	if _, err := e.access(e.table); err != nil {
-		return e.asAbort(err, false)
 	}
 	if e.args, err = s.numbered(e.params); err != nil {
 		return err
@@ -124,9 +124,10 @@ func (e *evaluation) begin(s *Statement, batched bool) (err error) {
 	return e.asAbort(err, false)
 }
 
-func (e *evaluation) compile(text string, batched bool) (*write, error) {
-	compiled, p := e.draft.View().Compiled(), e.pool
-	key := writeKey{compiled, compiled.Doc.Outline(), e.Group, text, batched}
+// compileWrite keeps the statements that it has compiled. It uses only the Group and the Access of its options.
+func (p *Pool) compileWrite(compiled *program.Compiled, o Options, text string, batched bool) (*write, error) {
+	text = strings.TrimPrefix(text, "\ufeff")
+	key := writeKey{compiled, compiled.Doc.Outline(), o.Group, text, batched}
 	p.mu.Lock()
 	w := p.writes[key]
 	p.mu.Unlock()
@@ -136,14 +137,14 @@ func (e *evaluation) compile(text string, batched bool) (*write, error) {
 	if err := refuseMisread(text); err != nil {
 		return nil, err
 	}
-	c := &conn{schema: compiled, outline: key.outline, run: &run{Options: Options{Group: e.Group, Access: e.access}}}
+	c := &conn{schema: compiled, outline: key.outline, run: &run{Options: o}}
 	w, err := c.compileWrite(text, batched)
 	if err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	size := len(text) + len(w.shape) + 100
+	size := len(text) + len(w.shape) + w.direct.bytes() + 100
 	for _, d := range append(w.checked(), w.rows, w.count) {
 		size += d.bytes()
 	}

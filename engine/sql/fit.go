@@ -66,9 +66,7 @@ func (to target) fit(v sqlite3.Value) (value.Value, bool) {
 		if stored == sqlite3.FLOAT {
 			text = strconv.AppendFloat(nil, v.Float(), 'g', -1, 64)
 		}
-		dec := jsontext.NewDecoder(bytes.NewReader(text))
-		typed, wrong := lang.DecodeJSON(dec, to.table.Columns[to.column].Type)
-		return typed, wrong == nil && len(bytes.TrimSpace(text[dec.InputOffset():])) == 0 && !typed.TooLarge()
+		return to.fitJSON(text)
 	case stored == sqlite3.FLOAT && kind == lang.KDecimal:
 		d, err := decimalOf(valueOf(v))
 		return d, err == nil
@@ -89,6 +87,12 @@ func (to target) fit(v sqlite3.Value) (value.Value, bool) {
 		}
 	}
 	return exactly(kind, v)
+}
+
+func (to target) fitJSON(text []byte) (value.Value, bool) {
+	dec := jsontext.NewDecoder(bytes.NewReader(text))
+	typed, wrong := lang.DecodeJSON(dec, to.table.Columns[to.column].Type)
+	return typed, wrong == nil && len(bytes.TrimSpace(text[dec.InputOffset():])) == 0 && !typed.TooLarge()
 }
 
 // fill puts the values of a result into a row. It returns why they can't be stored, or "".

@@ -34,6 +34,7 @@ type write struct {
 	joins   bool       // it has FROM, so a row may be found twice
 	others  []*derived // only prepared, so that an error doesn't depend on the rows
 	upserts []upsert
+	direct  *direct // nil unless the log can evaluate it
 
 	// These are for a run.
 	meaning  int64 // see program.RunProgress
@@ -179,7 +180,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 		err = w.compileReturning()
 	}
 	if err == nil {
-		w.shape = w.findShape(list)
+		w.shape, w.direct = w.findShape(list), w.findDirect()
 	}
 	return new(w.write), err
 }

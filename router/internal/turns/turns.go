@@ -18,6 +18,13 @@ type queue struct {
 	users int
 }
 
+// IsEmpty reports whether no key has a queue.
+func (qs *Queues) IsEmpty() bool {
+	qs.mu.Lock()
+	defer qs.mu.Unlock()
+	return len(qs.byKey) == 0
+}
+
 // Wanted returns one of the keys that has a queue, or "".
 func (qs *Queues) Wanted(keys []string) string {
 	qs.mu.Lock()

@@ -88,7 +88,8 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 // applications would push all else out of it.
 func (c *Replica) audited(who access.Who, t *program.Typed) *api.AuditedBatch {
 	d := c.set.Hooks.Directory()
-	if !d.On || !program.IsOver(t.Source) && !program.IsSQL(t.Source) && !(program.IsImport(t.Source) && d.Find(who).May(callers.Administer, c.Group)) {
+	mayBeRun := program.IsOver(t.Source) || program.IsSQL(t.Source) && !program.IsDirect(t.Source)
+	if !d.On || !mayBeRun && !(program.IsImport(t.Source) && d.Find(who).May(callers.Administer, c.Group)) {
 		return nil
 	}
 	p := programOf(c.State.Compiled(), t)

@@ -77,7 +77,7 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 		},
 		Cores: engine.Cores{Many: rs.Self.Config.ApplyCores}, Memory: func() int { return int(rs.rowShare.Load()) },
 		Local: c.session, Env: rs.Self.Env, Log: rs.Self.Log, Fatal: rs.Self.Fatal,
-		Applied: c.applied, Waiting: c.hurry, Trace: rs.traceOf(name), Spent: rs.Hooks.Spent, Observer: c.calls,
+		Applied: c.applied, Waiting: c.hurry, Trace: rs.traceOf(name), Spent: rs.Hooks.Spent, Conflict: c.conflicts.Add, Observer: c.calls,
 		Pacer: rs.pacer, Known: rs.Dir.Compared(cfg.Shard, cfg.Replica),
 		Compared: func(k partition.Compared) {
 			if err := rs.Dir.SaveCompared(cfg.Shard, cfg.Replica, k); err != nil {

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/router/internal/turns"
 	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/order"
 )
@@ -55,6 +56,12 @@ func (c *Replica) OperateAll(ctx context.Context, ops []program.Typed) []order.A
 	open.Wait() // the answers always arrive by the deadline
 	return answers
 }
+
+// TakesDirectSQL reports whether the group's log can evaluate simple statements by itself.
+func (c *Replica) TakesDirectSQL() bool { return c.State.Position().Format >= engine.FormatTenants }
+
+// Conflicts returns the keys at which the SQL transactions of any node have just conflicted.
+func (c *Replica) Conflicts() *turns.Recent { return &c.conflicts }
 
 // checkFormat refuses an operation that older programs in the cluster can't execute. If only the
 // group lags behind the cluster's format, the request waits for it.

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/partition"
 	"lockstep/router/internal/calls"
+	"lockstep/router/internal/turns"
 	"lockstep/router/node/catalog"
 	"lockstep/router/order"
 	"lockstep/txlog"
@@ -32,6 +33,7 @@ type Replica struct {
 
 	set       *Set
 	calls     *calls.Table
+	conflicts turns.Recent
 	session   uint64 // part of the transaction ids that this replica issues
 	orderer   atomic.Pointer[order.Orderer]
 	transfer  transfer
