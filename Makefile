@@ -156,6 +156,11 @@ histories:
 plans:
 	go test ./engine/sql -count=1 -plan.seeds 300 -merge.seeds 20000 -timeout 1h
 
+# Compare direct writes with evaluated ones and with SQLite, for many seeds. Takes minutes.
+.PHONY: direct
+direct:
+	go test ./engine/sql -count=1 -run Direct -direct.seeds 300 -writes.statements 20000 -timeout 1h
+
 # Compare runs in batches with single transactions, for 1,000 seeds. Takes minutes.
 batches:
 	go test ./engine/sql -count=1 -run ARunDoes -v -batches.seeds 1000 -timeout 1h

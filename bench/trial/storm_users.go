@@ -135,8 +135,11 @@ func (t *userTrial) round(ctx context.Context, u, other *stormUser) error {
 			_, err = send(cl, id, "upsert notes {tenant: '%s', n: %d}", tenant, -n)
 		} else {
 			err = persist(ctx, 0, func() error {
-				upsert := fmt.Sprintf("insert into notes (tenant, n) values ('%s', %d) on conflict do update set age = age", tenant, -n)
-				_, err := cl.Execute(ctx, t.group, []client.Statement{{SQL: upsert}}, id)
+				insert := fmt.Sprintf("insert into notes (tenant, n) values ('%s', %d)", tenant, -n)
+				if n%2 == 0 { // the log evaluates the plain one by itself
+					insert += " on conflict do update set age = age"
+				}
+				_, err := cl.Execute(ctx, t.group, []client.Statement{{SQL: insert}}, id)
 				return err
 			})
 		}

@@ -48,6 +48,7 @@ var histories = []history{
 	{"text-types", makeTextTypes},
 	{"sql", makeSQL},
 	{"sql-runs", makeSQLRuns},
+	{"sql-direct", makeDirectSQL},
 	{"fold", makeFold},
 	{"flow", makeFlow},
 	{"users", makeUsers},

@@ -59,6 +59,10 @@ type sqlPrimary struct {
 }
 
 func (p *sqlPrimary) evaluate(text, batches string) entry.Item {
+	return p.evaluateBody(p.bodyOf(text, batches))
+}
+
+func (p *sqlPrimary) bodyOf(text, batches string) []byte {
 	var statements []string
 	for s := range strings.SplitSeq(text, "; ") {
 		expect := "null"
@@ -67,7 +71,7 @@ func (p *sqlPrimary) evaluate(text, batches string) entry.Item {
 		}
 		statements = append(statements, fmt.Sprintf(`{"sql": %q, "expect_changes": %s}`, s, expect))
 	}
-	return p.evaluateBody(fmt.Appendf(nil, `{"statements": [%s], "batches": %s}`, strings.Join(statements, ", "), batches))
+	return fmt.Appendf(nil, `{"statements": [%s], "batches": %s}`, strings.Join(statements, ", "), batches)
 }
 
 func (p *sqlPrimary) abandonRuns() {
@@ -186,6 +190,47 @@ func makeSQLRuns(t testing.TB) *primary {
 	batch(2)
 	p.checkpoint()
 	for _, text := range []string{`"code":"reference_violation"`, "can't be skipped", "was abandoned"} {
+		if !strings.Contains(p.seen.String(), text) {
+			t.Errorf("no reply has %q", text)
+		}
+	}
+	return p.primary
+}
+
+// directTraffic is like sqlTraffic.
+var directTraffic = []string{
+	"insert into firms (id) values (A), (1B) returning *",
+	"update firms set n = n - B where id = A and n >= B returning n; update firms set n = n + 25 where id = B returning n, _revision",
+	"update firms set n = n - 9223372036854775807 - B where id = A and _revision > 20",
+	"update firms set n = null where id = A",
+	"insert into staff (id, firm, mail) values (null, A, 'mB') returning id, token",
+	"update staff set mail = null, boss = B where id = A and mail is not null and firm <> B",
+	"insert into bills (firm, nr, total) values (A, B, '0.25'); update bills set total = total + total - 0.1 where firm = A and nr = B returning total",
+	"delete from firms where id = A and n > B returning *",
+}
+
+// makeDirectSQL returns a group whose log evaluates simple writes by key, or declines them.
+func makeDirectSQL(t testing.TB) *primary {
+	p := &sqlPrimary{primary: newPrimary(t, 83, 50)}
+	defer p.pool.Close()
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatTenants}))
+	p.schema(sqlSchema, nil)
+	for i := range 60 {
+		var items []entry.Item
+		for range 1 + p.rng.IntN(8) {
+			numbers := strings.NewReplacer("A", fmt.Sprint(p.rng.IntN(6)), "B", fmt.Sprint(p.rng.IntN(6)))
+			tx, err := sql.ParseTransaction(p.bodyOf(numbers.Replace(directTraffic[p.rng.IntN(len(directTraffic))]), "null"))
+			p.must(err)
+			d := p.pool.Direct(p.Compiled(), "", tx)
+			p.counter++
+			items = append(items, entry.Item{ID: entry.ID{Session: session, Counter: p.counter}, Proc: -1, Params: d.Params, Source: d.Source})
+		}
+		p.submit(items...)
+		if i%20 == 19 {
+			p.checkpoint()
+		}
+	}
+	for _, text := range []string{"unexpected_changes", "already_exists", "unique_violation", "reference_violation", "too_many", "to a node", `"0.40"`} {
 		if !strings.Contains(p.seen.String(), text) {
 			t.Errorf("no reply has %q", text)
 		}

@@ -34,6 +34,8 @@
 // The log gets those reads and writes, but no SQL. batches.go evaluates a large statement piece by piece.
 // If the pieces may disturb each other (batch_risks.go), batch_forecast.go tries them in memory first.
 //
+// Simple writes by key need neither SQLite nor a snapshot. Pool.Direct gives the log their expressions (direct.go).
+//
 // # What it never does
 //
 // SQLite never writes, and no replica repeats its work, so it need not be deterministic. It opens

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/txlog/testkit/wait"
 )
 
 // statements returns the body for some statements. fields go before them.
@@ -71,7 +72,9 @@ func TestSlowCallersThatIncrementOneRowAllSucceed(t *testing.T) {
 	for caller := range callers {
 		all.Go(func() {
 			for i := range each {
-				text, contended := nodes[caller%3].insist(statements(fmt.Sprintf(`"id": "%d-%d", `, caller, i), "update accounts set balance = balance + 1 where id = 'hot' returning balance"))
+				increment := []string{"balance + 1", "abs(balance) + 1"}[caller%2] // only the first is direct
+				update := "update accounts set balance = " + increment + " where id = 'hot' returning balance"
+				text, contended := nodes[caller%3].insist(statements(fmt.Sprintf(`"id": "%d-%d", `, caller, i), update))
 				var o struct{ Result []struct{ Rows [][]int } }
 				if json.Unmarshal([]byte(text), &o) != nil || len(o.Result) != 1 || contended > 0 || seen[min(o.Result[0].Rows[0][0], callers*each)].Add(1) > 1 {
 					t.Errorf("after %d refusals: %s", contended, text)
@@ -81,6 +84,43 @@ func TestSlowCallersThatIncrementOneRowAllSucceed(t *testing.T) {
 	}
 	all.Wait()
 	nodes[1].answers("", "GET", nodes[1].bankPath()+"/tables/accounts/rows?key=hot", "", 200, fmt.Sprintf(`"balance":%d,`, callers*each))
+}
+
+// Direct writes take no turns, and come through every node.
+func TestSlowDirectWritesStarveNoOtherTransaction(t *testing.T) {
+	t.Parallel()
+	nodes := three(t)
+	nodes[0].must("POST", nodes[0].bankPath()+"/execute", statements("", "insert into accounts (id, owner, balance) values ('hot', '', 0)"))
+	var writers sync.WaitGroup
+	var done atomic.Bool
+	var added atomic.Int64
+	for caller := range 24 {
+		writers.Go(func() {
+			for i := 0; !done.Load(); i++ {
+				nodes[caller%3].insist(statements(fmt.Sprintf(`"id": "%d-%d", `, caller, i), "update accounts set balance = balance + 1 where id = 'hot'"))
+				added.Add(1)
+			}
+		})
+	}
+	wait.Until(t, "the writers have begun", func() (string, bool) { return "", added.Load() > 100 })
+	const slow = "update accounts set balance = balance + (select min(value) from generate_series(1, 50000 + 0 * balance)) where id = 'hot'"
+	for i, m := range nodes {
+		if text, contended := m.insist(statements(fmt.Sprintf(`"id": "slow-%d", `, i), slow)); contended > 0 {
+			t.Errorf("after %d refusals: %s", contended, text)
+		}
+	}
+	done.Store(true)
+	writers.Wait()
+	nodes[1].answers("", "GET", nodes[1].bankPath()+"/tables/accounts/rows?key=hot", "", 200, fmt.Sprintf(`"balance":%d,`, added.Load()+3))
+}
+
+func TestTheLogLeavesAnOverflowToTheNode(t *testing.T) {
+	t.Parallel()
+	m, admin := guardedNode(t, engine.NewestFormat, `tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int}}}}`)
+	const execute = "/v1/groups/g/execute"
+	m.answers(admin, "POST", execute, statements("", "insert into t values (1, 9223372036854775807)"), 200)
+	m.answers(admin, "POST", execute, statements(`"id": "a", `, "update t set n = n + 1 where id = 1"), 409, "evaluation_error", "doesn't fit")
+	m.answers(admin, "POST", execute, statements(`"id": "b", `, "update t set n = 0 where id = 1 and n + 1 > 0"), 200, `"changes":1`)
 }
 
 func TestSQLWritesObeyRights(t *testing.T) {
@@ -107,6 +147,7 @@ func TestSQLWritesObeyRights(t *testing.T) {
 		"insert into notes values (4, 'ann', 'secret') on conflict do update set owner = 'ann' returning id":     "may not see",
 		"insert into notes values (2, 'ann', 'x') on conflict do update set text = 'y' where text like 'other%'": "may not see",
 		"update notes set text = (select amount from salaries) where id = 1":                                     "may not read salaries",
+		"update salaries set amount = 0 where id = 1":                                                            "may not read salaries",
 		"update salaries set amout = 0":                                                                          "may not read salaries",
 	} {
 		ann("POST", execute, statements("", text), 403, want)
@@ -128,4 +169,10 @@ func TestSQLWritesNeedTheirFormat(t *testing.T) {
 	m, admin := guardedNode(t, engine.FormatGuards, `tables: {t: {key: [id], columns: {id: {type: int}}}}`)
 	m.answers(admin, "POST", "/v1/groups/g/execute", statements(`"id": "a", `, "insert into t values (1)"), 422, "SQL that writes needs", "format 8")
 	m.answers(admin, "POST", "/v1/groups/g/execute?dry_run=true", statements("", "insert into t values (1)"), 422, "format 8")
+}
+
+func TestFormat8HasNoDirectWrites(t *testing.T) {
+	t.Parallel()
+	m, admin := guardedNode(t, engine.FormatUpkeep, `tables: {t: {key: [id], columns: {id: {type: int}}}}`)
+	m.answers(admin, "POST", "/v1/groups/g/execute", statements("", "insert into t values (1)", "delete from t where id = 1"), 200, `"changes":1`)
 }

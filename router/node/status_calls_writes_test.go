@@ -49,11 +49,11 @@ func TestCallsShowWhichStatementConflictsButNotItsRow(t *testing.T) {
 	m.expecter(admin)("POST", execute, statements("", "insert into stock values ('secret-key', 0)"), 200)
 	m.expecter(admin)("POST", execute, statements(`"id": "secret-id", `, "insert into stock values ('secret-key', 0)"), 409)
 	body := statements("", "delete from stock where id = 'secret-missing' -- secret-comment",
-		`update stock set "inStore" = in_store + 1 where id = 'secret-key' returning id as secret_alias`)
+		`update stock set "inStore" = abs(in_store) + 1 where id = 'secret-key' returning id as secret_alias`)
 	operator := m.grant(admin, "otto", "operator")
 	var text string
 	totals := map[string]client.CallTotals{}
-	const calm, contested = "delete from stock where id = ?", `update stock set "instore" = in_store + ? where id = ? returning id as "?"`
+	const calm, contested = "delete from stock where id = ?", `update stock set "instore" = abs(in_store) + ? where id = ? returning id as "?"`
 	wait.Until(t, "the update has a conflict", func() (string, bool) {
 		var rivals sync.WaitGroup
 		for range 8 {

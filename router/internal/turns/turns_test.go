@@ -36,3 +36,20 @@ func TestCallersGoInOrderAndLeaveNothingBehind(t *testing.T) {
 		}
 	})
 }
+
+func TestAConflictIsRecentOnlyForAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r Recent
+		r.Add("a")
+		<-time.After(recentTime)
+		r.Add("b")
+		<-time.After(time.Millisecond)
+		if r.IsEmpty() || r.Has([]string{"a"}) || !r.Has([]string{"c", "b"}) {
+			t.Error("the later key is not the only recent one")
+		}
+		<-time.After(recentTime)
+		if !r.IsEmpty() || r.Has([]string{"b"}) {
+			t.Error("a key stays")
+		}
+	})
+}

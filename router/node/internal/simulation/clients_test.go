@@ -54,6 +54,7 @@ type kind struct {
 var kinds = []kind{
 	{"call", 1, callProcedure},
 	{"sql", 1, executeSQL},
+	{"direct", 1, executeDirectSQL},
 	{"message", 1, appendMessage},
 	{"across", 2, transactAcross},
 }
@@ -69,6 +70,18 @@ func callProcedure(ctx context.Context, c *client.Client, w *write) (map[string]
 func executeSQL(ctx context.Context, c *client.Client, w *write) (map[string]uint64, error) {
 	const upsert = "insert into writes (id, times) values (?, 1) on conflict (id) do update set times = times + 1"
 	outcome, err := c.Execute(ctx, w.groups[0], []client.Statement{{SQL: upsert, Params: []any{w.id}}}, w.id)
+	if err != nil {
+		return nil, err
+	}
+	return map[string]uint64{w.groups[0]: outcome.Revision}, nil
+}
+
+// A second execution would abort, because the row exists.
+func executeDirectSQL(ctx context.Context, c *client.Client, w *write) (map[string]uint64, error) {
+	outcome, err := c.Execute(ctx, w.groups[0], []client.Statement{
+		{SQL: "insert into writes (id, times) values (?, 0)", Params: []any{w.id}},
+		{SQL: "update writes set times = times + 1 where id = ?", Params: []any{w.id}},
+	}, w.id)
 	if err != nil {
 		return nil, err
 	}

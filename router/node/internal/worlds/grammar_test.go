@@ -123,6 +123,8 @@ var grammar = map[string][]string{
 		"update orders set qty = qty + 1 where text = '{text}'",
 		"update orders set code = '{code}' where n = {n} returning tenant, n",
 		"update orders set qty = (select count(*) from lines) where tenant = '{tenant}' and n = {n} returning qty",
+		"update orders set qty = qty - 1, code = '{code}' where tenant = '{tenant}' and n = {n} and qty >= 1 returning *",
+		"delete from orders where tenant = '{tenant}' and n = {m} returning *",
 		"delete from orders where n = {m} returning *",
 		"insert into lines (tenant, n, position, text) values ('{other}', {m}, {limit}, ''), ('{own}', {n}, 1, null)",
 		"delete from lines where position = {m}",
