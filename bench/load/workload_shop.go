@@ -2,12 +2,14 @@ package load
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
 
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/router/client"
 	"lockstep/testdata/shop"
 )
 
@@ -21,10 +23,16 @@ type wholesaler struct {
 // shopBatch is the number of transactions in a request that loads data; each has fifty rows.
 const shopBatch = 20
 
+// ShopSize returns the size of a shop with a share of TPC-C's customers and items.
+func ShopSize(warehouses int, scale float64) shop.Size {
+	size := shop.Full(warehouses)
+	size.Customers = max(3, int(math.Round(float64(size.Customers)*scale)))
+	size.Items = max(20, int(math.Round(float64(size.Items)*scale)))
+	return size
+}
+
 func makeShop(cfg *Options) workload {
-	size := shop.Full(cfg.Size)
-	size.Customers = max(3, int(math.Round(float64(size.Customers)*cfg.Scale)))
-	size.Items = max(20, int(math.Round(float64(size.Items)*cfg.Scale)))
+	size := ShopSize(cfg.Size, cfg.Scale)
 	return &wholesaler{example{NewRun(), cfg.Seed, func(seed uint64) string { return shop.NewTraffic(seed, size).Next() }}, size}
 }
 
@@ -76,8 +84,11 @@ func entryOf[K comparable, V any](m map[K]*V, key K) *V {
 	return v
 }
 
+// TableReader calls row with each row of a table as a JSON object, in any order.
+type TableReader func(table string, row func(json.RawMessage) error) error
+
 // read reads all tables and computes the totals.
-func (b *books) read(ctx context.Context, g *Group) error {
+func (b *books) read(each TableReader) error {
 	type row struct {
 		W, D, ID, O, C, Amount, Balance int
 		YTD                             int
@@ -114,10 +125,11 @@ func (b *books) read(ctx context.Context, g *Group) error {
 		}},
 		{"new_order", func(r row) {
 			d := b.district(r.W, r.D)
-			if d.fresh++; d.fresh == 1 {
+			if d.fresh == 0 {
 				d.first = r.O
 			}
-			d.top = r.O // the rows are in order
+			d.fresh++
+			d.first, d.top = min(d.first, r.O), max(d.top, r.O)
 			entryOf(b.orders, [3]int{r.W, r.D, r.O}).fresh = true
 		}},
 		{"order_line", func(r row) {
@@ -127,7 +139,15 @@ func (b *books) read(ctx context.Context, g *Group) error {
 			o.mixed = o.mixed || (r.Delivered != nil) != o.delivered
 		}},
 	} {
-		if err := cluster.EachRow(ctx, g.cluster, g.Name, table.name, table.add); err != nil {
+		err := each(table.name, func(text json.RawMessage) error {
+			var r row
+			if err := client.Unmarshal(text, &r); err != nil {
+				return err
+			}
+			table.add(r)
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -140,13 +160,24 @@ func (b *books) read(ctx context.Context, g *Group) error {
 }
 
 func (s *wholesaler) check(ctx context.Context, g *Group, b book) (check.Results, error) {
+	each := func(table string, row func(json.RawMessage) error) error {
+		_, _, err := cluster.EachRawRow(ctx, g.cluster, g.Name, table, row)
+		return err
+	}
+	ordered, paid := s.acknowledged(b)
+	return CheckShop(each, s.size, ordered, paid)
+}
+
+// CheckShop checks TPC-C's conditions of consistency in any database, and that it has as many new
+// orders and payments as were acknowledged.
+func CheckShop(each TableReader, size shop.Size, ordered, paid int) (check.Results, error) {
 	all := &books{
 		warehouses: map[int]int{}, districts: map[[2]int]*district{}, orders: map[[3]int]*order{}, customers: map[[3]int]*customer{},
 	}
-	if err := all.read(ctx, g); err != nil {
+	if err := all.read(each); err != nil {
 		return nil, err
 	}
-	return check.Results{all.consistent(s.size), s.acknowledged(b, all)}, nil
+	return check.Results{all.consistent(size), all.complete(size, ordered, paid)}, nil
 }
 
 // consistent checks the conditions 1 to 12; condition 11 in the form that holds after further
@@ -184,9 +215,8 @@ func (b *books) consistent(size shop.Size) check.Result {
 	return f.Result("tpcc_consistent", "12 conditions, %d warehouses, %d orders, %d customers", len(b.warehouses), len(b.orders), len(b.customers))
 }
 
-// acknowledged checks that the numbers of orders and payments are the acknowledged ones.
-func (s *wholesaler) acknowledged(b book, all *books) check.Result {
-	ordered, paid := 0, 0
+// acknowledged counts the orders and payments that committed.
+func (s *wholesaler) acknowledged(b book) (ordered, paid int) {
 	b.each(func(worker, number int, a answer) {
 		if !a.committed() {
 			return
@@ -198,13 +228,18 @@ func (s *wholesaler) acknowledged(b book, all *books) check.Result {
 			paid++
 		}
 	})
+	return ordered, paid
+}
+
+// complete checks that the numbers of orders and payments are the acknowledged ones.
+func (b *books) complete(size shop.Size, ordered, paid int) check.Result {
 	var f check.Finding
-	loaded := s.size.Warehouses * s.size.Districts * s.size.Customers
-	if len(all.orders) != loaded+ordered {
-		f.Add("there are %d orders, but %d were loaded and %d acknowledged", len(all.orders), loaded, ordered)
+	loaded := size.Warehouses * size.Districts * size.Customers
+	if len(b.orders) != loaded+ordered {
+		f.Add("there are %d orders, but %d were loaded and %d acknowledged", len(b.orders), loaded, ordered)
 	}
-	if all.payments != loaded+paid {
-		f.Add("there are %d payments, but %d were loaded and %d acknowledged", all.payments, loaded, paid)
+	if b.payments != loaded+paid {
+		f.Add("there are %d payments, but %d were loaded and %d acknowledged", b.payments, loaded, paid)
 	}
 	return f.Result("orders_as_acknowledged", "%s", fmt.Sprintf("%d orders, %d payments", ordered, paid))
 }

@@ -100,19 +100,9 @@ func (m *usageSnapshot) process(ctx context.Context, name string, pid int) error
 	}
 	m.processes = append(m.processes, reading{
 		name: name, at: time.Now(), processors: float64(runtime.NumCPU()),
-		seconds: used.Seconds, memory: used.ResidentMB, peak: peakMemory(pid), written: used.Written,
+		seconds: used.Seconds, memory: used.ResidentMB, peak: harness.PeakMemory(pid), written: used.Written,
 	})
 	return nil
-}
-
-// peakMemory returns the highest resident memory of a process in MB. Only Linux has this file.
-func peakMemory(pid int) (mb float64) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, rest, _ := bytes.Cut(status, []byte("VmHWM:"))
-	if _, err := fmt.Sscanf(string(rest), "%f kB", &mb); err != nil {
-		return 0
-	}
-	return mb / 1024
 }
 
 // since returns the usage since an earlier reading, the nodes' first, and notes about the figures.

@@ -1,8 +1,11 @@
 package harness
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"os"
 
 	"github.com/shirou/gopsutil/v4/process"
 )
@@ -30,4 +33,14 @@ func ReadUsage(ctx context.Context, pid int) (Usage, error) {
 		usage.Written = float64(counters.DiskWriteBytes)
 	}
 	return usage, nil
+}
+
+// PeakMemory returns the highest resident memory of a process in MB. Only Linux has this file.
+func PeakMemory(pid int) (mb float64) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := bytes.Cut(status, []byte("VmHWM:"))
+	if _, err := fmt.Sscanf(string(rest), "%f kB", &mb); err != nil {
+		return 0
+	}
+	return mb / 1024
 }
