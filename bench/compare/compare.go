@@ -43,6 +43,9 @@ type Config struct {
 	// so that compactions count.
 	Large         int
 	LargeDuration time.Duration
+	// Tables and Shop add rows that compare only with PostgreSQL. Their zero values leave them out.
+	Tables TablesConfig
+	Shop   ShopConfig
 	// NoSingle leaves out the transfers of the first row. Kills and Messages still apply.
 	NoSingle bool
 
@@ -87,7 +90,7 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("the large row: %w", err)
 		}
 	}
-	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts))
+	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts), c.Tables.validate(), c.Shop.validate())
 }
 
 // Result is the result of Run. It has no figures if a check failed.
@@ -109,7 +112,10 @@ type Result struct {
 	LargeSeconds float64        `json:"large_seconds,omitempty"`            // duration of each measurement in Large
 	LargeToSmall float64        `json:"go_client_large_to_small,omitempty"` // its rate in Large, relative to that on Accounts
 	Brokers      []BrokerLine   `json:"brokers,omitempty"`
-	Checks       check.Results  `json:"checks"`
+	// These are nil if their rows weren't measured. They are embedded, because bench prints only top-level lists as tables.
+	*TablesResult
+	*ShopResult
+	Checks check.Results `json:"checks"`
 
 	record record.Run
 }
@@ -148,7 +154,9 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	}
 	if err = r.addRows(ctx, cfg); !r.Checks.OK() {
 		r.Yardstick, r.Peers, r.Pipelined, r.Contended, r.Reads, r.Brokers = nil, nil, nil, nil, nil, nil
-	} else if err != nil {
+		r.Large, r.LargeSeconds, r.LargeToSmall = nil, 0, 0
+		r.TablesResult, r.ShopResult = nil, nil
+	} else if err != nil && r.TablesResult == nil { // that row is the last, and its lines show their own errors
 		r.Notes = append(r.Notes, "an error ended the run before its last row")
 	}
 	return r, err

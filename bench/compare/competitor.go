@@ -152,9 +152,14 @@ func (s *competitor) transfer(ctx context.Context, i int) (bool, error) {
 
 // work runs a closed loop on all connections for the measured time.
 func (s *competitor) work(ctx context.Context, cfg *Config, do func(ctx context.Context, i int) (commits int64, err error)) (stats.Figures, error) {
+	return closedLoop(ctx, cfg, s.connections(), do)
+}
+
+// closedLoop lets each caller do one thing after another, through the warm-up and the measured time.
+func closedLoop(ctx context.Context, cfg *Config, callers int, do func(ctx context.Context, i int) (commits int64, err error)) (stats.Figures, error) {
 	from := time.Now().Add(cfg.Warmup)
 	to := from.Add(cfg.Duration)
-	meters := make([]*stats.Meter, s.connections())
+	meters := make([]*stats.Meter, callers)
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range meters {
 		meters[i] = stats.NewMeter(from, to)

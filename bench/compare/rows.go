@@ -44,9 +44,28 @@ func (r *Result) addRows(ctx context.Context, cfg Config) (err error) {
 		}
 	}
 	if cfg.Large > 0 {
-		return r.addLarge(ctx, cfg)
+		if err := r.addLarge(ctx, cfg); err != nil {
+			return err
+		}
+	}
+	if cfg.Shop.Warehouses > 0 {
+		if err := r.addShop(ctx, cfg.ofRow("shop")); err != nil {
+			return fmt.Errorf("shop: %w", err)
+		}
+	}
+	if cfg.Tables.Rows > 0 {
+		if err := r.addTables(ctx, cfg.ofRow("tables")); err != nil {
+			return fmt.Errorf("tables: %w", err)
+		}
 	}
 	return nil
+}
+
+// ofRow returns a copy whose messages of progress name a row.
+func (c *Config) ofRow(name string) Config {
+	row, progress := *c, c.Progress
+	row.Progress = func(text string) { progress(name + ": " + text) }
+	return row
 }
 
 // addLarge measures the row with much data. Two more lines show how much of its rate Lockstep keeps as
@@ -95,9 +114,7 @@ func (r *Result) addChecks(checks check.Results, suffix string) {
 
 // addRow measures a row, and adds its checks with a suffix.
 func (r *Result) addRow(ctx context.Context, cfg Config, suffix string) ([]Line, error) {
-	progress := cfg.Progress
-	cfg.Progress = func(text string) { progress(cfg.row + ": " + text) }
-	row, err := runRow(ctx, cfg)
+	row, err := runRow(ctx, cfg.ofRow(cfg.row))
 	if row == nil {
 		return nil, fmt.Errorf("%s: %w", cfg.row, err)
 	}
@@ -143,7 +160,7 @@ func (r *Result) rowTables() (all []report.Table) {
 	add(r.Contended, "transfers")
 	add(r.Reads, "reads")
 	add(r.Large, "transfers")
-	return all
+	return slices.Concat(all, r.ShopResult.tables(r.Connections), r.TablesResult.tables())
 }
 
 // chooseDepth tries pipelines of 1, 2, 4, … operations up to all that are in flight, and keeps the fastest.
