@@ -14,6 +14,8 @@
 // All but etcd can also pipeline (compare.Pipeliner), with a transaction for each transfer. All can
 // read balances (compare.Reader).
 //
+// FindPostgres starts PostgreSQL for the rows tables and shop, which bring their own SQL.
+//
 // FindBrokers returns the peers that have topics:
 //
 //	redis       pipelined XADDs; XREADGROUP and one XACK; each batch ends with WAIT

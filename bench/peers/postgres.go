@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/jackc/pgx/v5"
@@ -34,31 +35,66 @@ const (
 )
 
 // postgresPeer is a primary with two synchronous standbys. A commit waits until one of them has the
-// transaction on disk.
+// transaction on disk. For work on whole tables, it is a single server.
 type postgresPeer struct {
 	programs *cluster.Programs
 	bin      string              // folder of the programs
 	as       *syscall.Credential // the user that it runs as: it refuses to run as root
 	url      string
-	buffers  string // the setting of its memory
+	servers  int
+	settings []string // that differ from the defaults, or must be stated
 	client   *pgx.Conn
 	version  string
 }
 
-func startPostgres(ctx context.Context, program, dir string, memory int64) (_ compare.Peer, err error) {
+// FindPostgres returns functions that start PostgreSQL for the rows that compare only with it: one server for
+// whole tables, and the usual primary with standbys, of which each may use so many bytes.
+func FindPostgres(dir string, memory int64) (single, usual func(context.Context) (compare.Postgres, error), err error) {
+	program, err := find("postgres")
+	if err != nil {
+		return nil, nil, errors.New("postgresql is not installed (Debian's package postgresql)")
+	}
+	starter := func(servers int, settings ...string) func(context.Context) (compare.Postgres, error) {
+		return func(ctx context.Context) (compare.Postgres, error) {
+			ctx, cancel := context.WithTimeout(ctx, startTime)
+			defer cancel()
+			p, err := startPostgresServers(ctx, program, dir, servers, settings...)
+			if err != nil {
+				return nil, fmt.Errorf("starting postgresql: %w", err)
+			}
+			return p, nil
+		}
+	}
+	return starter(1, "fsync=on", "shared_buffers=2GB", "max_wal_size=4GB"), starter(processes, sharedBuffers(memory)), nil
+}
+
+func sharedBuffers(memory int64) string {
+	return fmt.Sprintf("shared_buffers=%dMB", max(memory, postgresBuffers)>>20)
+}
+
+func startPostgres(ctx context.Context, program, dir string, memory int64) (compare.Peer, error) {
+	p, err := startPostgresServers(ctx, program, dir, processes, sharedBuffers(memory))
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// startPostgresServers starts a primary. All further servers are its standbys.
+func startPostgresServers(ctx context.Context, program, dir string, servers int, settings ...string) (_ *postgresPeer, err error) {
 	// The other programs are in the folder of the one that was found, but PATH may contain a link
 	// to it.
 	if program, err = filepath.EvalSymlinks(program); err != nil {
 		return nil, fmt.Errorf("finding PostgreSQL's programs: %w", err)
 	}
-	p := &postgresPeer{bin: filepath.Dir(program), buffers: fmt.Sprintf("shared_buffers=%dMB", max(memory, postgresBuffers)>>20)}
+	p := &postgresPeer{bin: filepath.Dir(program), servers: servers, settings: settings}
 	if p.version, err = version(ctx, program); err != nil {
 		return nil, err
 	}
 	if p.as, err = postgres.OrdinaryUser(); err != nil {
 		return nil, err
 	}
-	ports, err := cluster.FreePorts(processes)
+	ports, err := cluster.FreePorts(servers)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +118,11 @@ func startPostgres(ctx context.Context, program, dir string, memory int64) (_ co
 				return nil, err
 			}
 		}
-		if err := p.programs.Start(name, program, append(postgresArguments(name, p.programs.Dir, port), "-c", p.buffers)...); err != nil {
+		args := postgresArguments(name, p.programs.Dir, port)
+		for _, setting := range settings {
+			args = append(args, "-c", setting)
+		}
+		if err := p.programs.Start(name, program, args...); err != nil {
 			return nil, err
 		}
 		if i == 0 {
@@ -90,6 +130,9 @@ func startPostgres(ctx context.Context, program, dir string, memory int64) (_ co
 				return nil, err
 			}
 		}
+	}
+	if servers == 1 {
+		return p, nil
 	}
 	return p, p.synchronous(ctx)
 }
@@ -140,13 +183,19 @@ func (p *postgresPeer) synchronous(ctx context.Context) error {
 	})
 }
 
+func (p *postgresPeer) URL() string { return p.url }
+
 func (p *postgresPeer) About() compare.About {
+	setup := "synchronous_commit on, ANY 1 of 2 standbys; no failover built in"
+	if p.servers == 1 {
+		setup = "one server"
+	}
 	return compare.About{
 		Name: "postgresql", Version: p.version,
 		Transfer: "2 prepared UPDATEs in one round trip",
 		Pipeline: "pipeline mode, with a commit for each transfer",
 		Read:     "a prepared SELECT at the primary, with a connection for each caller",
-		Settings: "synchronous_commit on, ANY 1 of 2 standbys; no failover built in; " + p.buffers,
+		Settings: setup + "; " + strings.Join(p.settings, ", "),
 	}
 }
 

@@ -18,6 +18,7 @@ func (a *app) compareCommand() *cobra.Command {
 		c           common
 		cfg         compare.Config
 		names, only []string
+		memory      byteSize
 	)
 	cmd := &cobra.Command{
 		Use:   "compare",
@@ -53,17 +54,33 @@ without and with pipelines. The row "large" takes minutes, so it runs only if yo
 in --only or give --large. It repeats the first row with many accounts and long turns. It
 also measures Lockstep's Go client there, relative to --accounts.
 
+Two more rows compare only with PostgreSQL, which must give the same answers. Like
+"large", each runs only if you name it or give one of its flags.
+
+"tables" loads --rows orders into one node and one server. A turn has six reports, four
+more, an export to CSV, and the build of an index. Its ratios are Lockstep's time divided
+by PostgreSQL's, so less is better.
+
+"shop" is TPC-C's mix, with PL/pgSQL functions in PostgreSQL. The figure "shop rate
+lockstep to postgresql" is Lockstep's rate divided by PostgreSQL's, so more is better.
+
 Each turn waits until the machine is idle. Each process of a peer may use at least as much
 memory as a node of Lockstep.`,
 		Example: `  bench compare
   bench compare --connections 64 --duration 10s --peers etcd -o json
-  bench compare --only reads,large --peers postgresql`,
+  bench compare --only reads,large --peers postgresql
+  bench compare --only tables,shop --repeat 5
+  bench compare --only tables --rows 20000000 --only-reports --memory 512MiB --repeat 1`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
+			cfg.Tables.Memory = memory.bytes
 			var missing []string
 			validate := func() error {
 				if err := selectRows(&cfg, only, cmd.Flags().Changed); err != nil {
+					return err
+				}
+				if err := findPostgres(&cfg, names); err != nil {
 					return err
 				}
 				if slices.Equal(names, []string{"none"}) {
@@ -102,9 +119,14 @@ memory as a node of Lockstep.`,
 	f.BoolVar(&cfg.SQL, "sql", true, "add Lockstep's transfers as SQL; --sql=false leaves them out")
 	f.BoolVar(&cfg.Pipelined, "pipelined", true, "add the row in which each system may pipeline; --pipelined=false leaves it out")
 	f.IntVar(&cfg.Contended, "contended", 10, "number of accounts in the row with contention; 0 leaves it out")
-	f.StringSliceVar(&only, "only", nil, "`ROWS` to measure: "+strings.Join(compareRows, ", ")+" (default: all but large)")
+	f.StringSliceVar(&only, "only", nil, "`ROWS` to measure: "+strings.Join(compareRows, ", ")+" (default: all but the last three)")
 	f.IntVar(&cfg.Large, "large", 1_000_000, "number of accounts in the row large")
 	f.DurationVar(&cfg.LargeDuration, "large-duration", 40*time.Second, "measured time per turn in the row large")
+	f.IntVar(&cfg.Tables.Rows, "rows", 2_000_000, "number of orders in the row tables")
+	f.BoolVar(&cfg.Tables.OnlyReports, "only-reports", false, "leave the export and the index out of the row tables")
+	f.Var(&memory, "memory", "the node's --memory in the row tables (default: that of a node alone on this machine)")
+	f.IntVar(&cfg.Shop.Warehouses, "warehouses", 4, "number of warehouses in the row shop")
+	f.Float64Var(&cfg.Shop.Scale, "scale", 0.1, "`SHARE` of TPC-C's customers and items per warehouse in the row shop")
 	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "warm-up time before each measurement")
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time per turn")
 	f.IntVar(&cfg.Repeat, "repeat", 3, "turns per system; the result shows medians")
@@ -113,13 +135,37 @@ memory as a node of Lockstep.`,
 	return cmd
 }
 
-var compareRows = []string{"single", "failover", "messages", "pipelined", "contended", "reads", "large"}
+var compareRows = []string{"single", "failover", "messages", "pipelined", "contended", "reads", "large", "shop", "tables"}
+
+// The flags of the rows that run only on request.
+var (
+	largeFlags  = []string{"large", "large-duration"}
+	shopFlags   = []string{"warehouses", "scale"}
+	tablesFlags = []string{"rows", "only-reports", "memory"}
+)
+
+// findPostgres lets the rows shop and tables start PostgreSQL. If --peers excludes it, Validate refuses them.
+func findPostgres(cfg *compare.Config, names []string) (err error) {
+	needed := cfg.Shop.Warehouses != 0 || cfg.Tables.Rows != 0
+	allowed := len(names) == 0 || slices.Contains(names, "postgresql")
+	if needed && allowed {
+		cfg.Tables.Postgres, cfg.Shop.Postgres, err = peers.FindPostgres(cfg.Cluster.Dir, cluster.NodeMemory(cluster.DefaultNodes))
+	}
+	return err
+}
 
 // selectRows turns off the rows that --only doesn't name. A row's own flags must not contradict that.
 func selectRows(cfg *compare.Config, only []string, given func(flag string) bool) (err error) {
 	if len(only) == 0 {
-		if cfg.Reads = true; !given("large") && !given("large-duration") {
+		cfg.Reads = true
+		if !slices.ContainsFunc(largeFlags, given) {
 			cfg.Large = 0
+		}
+		if !slices.ContainsFunc(shopFlags, given) {
+			cfg.Shop.Warehouses = 0
+		}
+		if !slices.ContainsFunc(tablesFlags, given) {
+			cfg.Tables.Rows = 0
 		}
 		return nil
 	}
@@ -144,6 +190,8 @@ func selectRows(cfg *compare.Config, only []string, given func(flag string) bool
 	count("failover", &cfg.Kills, "kills")
 	count("messages", &cfg.Messages, "messages")
 	count("contended", &cfg.Contended, "contended")
-	count("large", &cfg.Large, "large", "large-duration")
+	count("large", &cfg.Large, largeFlags...)
+	count("shop", &cfg.Shop.Warehouses, shopFlags...)
+	count("tables", &cfg.Tables.Rows, tablesFlags...)
 	return err
 }
