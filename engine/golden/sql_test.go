@@ -200,7 +200,7 @@ func makeSQLRuns(t testing.TB) *primary {
 // directTraffic is like sqlTraffic.
 var directTraffic = []string{
 	"insert into firms (id) values (A), (1B) returning *",
-	"update firms set n = n - B where id = A and n >= B returning n; update firms set n = n + 25 where id = B returning n, _revision",
+	"update firms set n = n - B where id = A and n >= B returning n; update firms set n = n + 36 + B where id = B returning n, _revision",
 	"update firms set n = n - 9223372036854775807 - B where id = A and _revision > 20",
 	"update firms set n = null where id = A",
 	"insert into staff (id, firm, mail) values (null, A, 'mB') returning id, token",
