@@ -25,6 +25,8 @@ const (
 	// sourceCost is the cost per byte of an inline transaction's source, which some
 	// replica may have to compile: about a microsecond.
 	sourceCost = 100
+	// directSourceCost is for direct SQL, whose source is only decoded.
+	directSourceCost = 5
 	// idleCost is the cost of an item that is not executed.
 	idleCost = 50
 )
@@ -136,7 +138,7 @@ func (m *Machine) applyBatch() error {
 		}
 		m.item, m.meter.Used = i+1, idleCost
 		v, err := m.execute(&b, &m.items[i], m.speculation.of(i), local)
-		cost += max(m.meter.Used, idleCost) + sourceCost*uint64(len(m.items[i].Source))
+		cost += max(m.meter.Used, idleCost) + costOfSource(m.items[i].Source)
 		if err != nil {
 			return fmt.Errorf("item %d: %w", i, err)
 		}
@@ -153,6 +155,13 @@ func (m *Machine) applyBatch() error {
 		m.applied = append(m.applied, Applied{Sequence: b.Sequence, Replies: replies})
 	}
 	return nil
+}
+
+func costOfSource(source []byte) uint64 {
+	if program.IsDirect(source) {
+		return directSourceCost * uint64(len(source))
+	}
+	return sourceCost * uint64(len(source))
 }
 
 func deferred(rest []outcome.Reply) {

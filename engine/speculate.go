@@ -145,7 +145,7 @@ func (m *Machine) speculateItems(e *executor, b *entry.Batch, wanted bool) {
 		}
 		if g := &a.guesses[i]; g.revision > 0 {
 			e.guess(g, m.compiled, b, &m.items[i], m.nowMillis, wanted)
-			a.cost.Add(g.cost + sourceCost*uint64(len(m.items[i].Source)))
+			a.cost.Add(g.cost + costOfSource(m.items[i].Source))
 			a.bytes.Add(int64(g.written + len(g.outcome.Result) + g.footprint.Bytes()))
 		}
 	}

@@ -47,6 +47,7 @@ type execution struct {
 	took      time.Duration // the last evaluation
 	heavy     bool          // it was
 	why       string        // the last conflict
+	contested []string      // by the last evaluation
 	turns     []string      // that it has
 	refusal   *api.Problem  // of the last evaluation, or nil
 	atPrimary bool          // the primary is to evaluate it instead
@@ -121,8 +122,12 @@ func (x *execution) build(catalog Catalog) (typed program.Typed, p *api.Problem)
 			return typed, evaluationFailed(err)
 		}
 		wanted := ""
-		if x.attempts++; d != nil && x.attempts == 1 {
-			wanted = c.group.turns.Wanted(d.Contested())
+		x.attempts++
+		if d != nil {
+			x.contested = d.Contested()
+		}
+		if d != nil && x.attempts == 1 {
+			wanted = c.group.turns.Wanted(x.contested)
 		}
 		switch {
 		case d != nil && d.AtLimit() && !c.caughtUp:
@@ -222,7 +227,18 @@ func (x *execution) again(stale *outcome.Outcome) *api.Problem {
 		c.backOff(min(time.Duration(x.attempts/4)*time.Millisecond, heldPauseMax))
 		return nil
 	}
-	return x.takeTurns(append(slices.Clone(x.turns), stale.Step))
+	return x.takeTurns(x.turnsWith(stale.Step))
+}
+
+// turnsWith returns the present turns with another, and if possible with all that the transaction competes for.
+// Each change of turns lets waiting direct writes pass, which may cost an attempt.
+func (x *execution) turnsWith(key string) []string {
+	needed := append(slices.Clone(x.turns), key)
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(needed, x.contested))))
+	if len(all) > maxTurns {
+		return needed
+	}
+	return all
 }
 
 func (x *execution) contended() *api.Problem {

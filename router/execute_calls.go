@@ -115,6 +115,8 @@ func (m *statementMeter) withoutReply(p *api.Problem) {
 	switch err := m.uncounted[last].Err; {
 	case err != nil && !errors.Is(err, engine.ErrDraftEnded):
 		m.count(abortOfEvaluation(err), map[int]bool{last: true})
+	case m.draft == nil: // nothing has evaluated a direct one
+		m.uncounted = m.uncounted[:0]
 	case p != nil:
 		m.count(&program.Abort{Code: p.Code, Message: p.Detail}, nil)
 	default:

@@ -1,6 +1,9 @@
 package router
 
 import (
+	"cmp"
+
+	"lockstep/engine/entry"
 	"lockstep/engine/sql"
 	"lockstep/router/api"
 	"lockstep/router/internal/turns"
@@ -39,6 +42,10 @@ func (x *execution) sendToTurns() (p *api.Problem, sent bool) {
 	f := x.rq.local
 	group, ok := f.Group.(directGroup)
 	if !ok || x.rq.Forwarded || group.Conflicts().IsEmpty() || f.PrimaryAddress() == "" {
+		return nil, false
+	}
+	key, _, _ := x.rq.Key()
+	if entry.ParseID(cmp.Or(key, x.tx.ID)).Session != 0 { // only this node may know that it has issued the id
 		return nil, false
 	}
 	if d := x.directForm(f.catalog()); d == nil || !group.Conflicts().Has(d.Keys()) {

@@ -319,6 +319,9 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 		}
 		if v.Kind == outcome.Held && v.Outcome.Code == outcome.CodeStale {
 			refusal = &program.Refusal{Code: v.Outcome.Code, Detail: "the SQL transaction would read other rows, or an index that is gone"}
+			if program.IsDirect(it.Source) {
+				refusal.Detail = "a value of the SQL transaction would not fit, or it would meet a limit"
+			}
 		}
 	}
 	if !h.holds {

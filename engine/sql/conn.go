@@ -74,6 +74,7 @@ type statement struct {
 	tables     []*schema.Table
 	mentions   map[string]int // how often it reads from each name, in lower case
 	stopsEarly bool           // it may stop long before its reads end
+	hasScalar  bool           // it has a subquery of which only the first row counts
 	planned    bool           // SQLite has asked for a plan for Stmt
 	contested  bool           // that plan has rivals
 
@@ -244,6 +245,7 @@ func (s *statement) parse() error {
 		return invalid("the types in the statement can't be checked (%v): write that part in another way", err)
 	}
 	s.prefixes, _, _ = namesIn(s.tree)
+	s.hasScalar = nodesIn[*ast.SubqueryExpr](s.tree) != nil
 	s.mentions = map[string]int{}
 	ast.Walk(s.tree, func(n ast.Node) bool {
 		if table, ok := n.(*ast.QualifiedName); ok {

@@ -106,7 +106,7 @@ func (k *cutoff) note(rows *engine.Cursor, number int) error {
 		return err
 	}
 	k.counted = number
-	k.best = append(k.best, v)
+	k.best = append(k.best, detached(v))
 	if len(k.best) == 2*k.wanted {
 		slices.SortFunc(k.best, k.compare)
 		k.best = k.best[:k.wanted]

@@ -18,6 +18,8 @@ type demand struct {
 	limit   *ast.Limit // nil: none that ends the read
 	grouped bool       // the limit counts groups
 	extreme bool       // min or max needs one row
+
+	hasOtherConditions bool // than terms
 }
 
 const (
@@ -96,6 +98,28 @@ func demandOf(queries []*ast.SelectQuery, asksOrder bool) demand {
 		}
 	}
 	return d
+}
+
+// hasOtherConditions reports whether a query has a condition that can't be a term.
+func hasOtherConditions(q *ast.SelectQuery) bool {
+	isColumn := func(e ast.Expr) bool { return columnIn(bare(e)) != "" }
+	isOther := func(e ast.Expr) bool {
+		switch e := e.(type) {
+		case *ast.BinaryExpr:
+			_, compares := acceptedOrders[e.Op]
+			return !compares || e.Op == ast.OpNe || isColumn(e.X) == isColumn(e.Y)
+		case *ast.BetweenExpr:
+			return e.Not || !isColumn(e.X)
+		case *ast.InExpr:
+			return e.Not || !isColumn(e.X)
+		case *ast.LikeExpr:
+			return e.Not || !isColumn(e.X)
+		case *ast.IsExpr:
+			return e.Not != e.Distinct || !isColumn(e.X)
+		}
+		return e != nil && !beginsWithConstant(e)
+	}
+	return q.Having != nil || slices.ContainsFunc(conjuncts(q.Where), isOther)
 }
 
 var commonAggregates = strings.Fields("count sum total avg min max group_concat string_agg json_group_array json_group_object")
@@ -178,6 +202,9 @@ func exactCountIn(e ast.Expr, args []value.Value) (count int64, known bool) {
 	switch e := bare(e).(type) {
 	case *ast.Literal:
 		text = e.Value
+	case *ast.UnaryExpr:
+		count, known = exactCountIn(e.X, args)
+		return -count, known && e.Op == ast.OpMinus
 	case *ast.BindParam:
 		if e.Number >= 1 && e.Number <= len(args) {
 			text = string(value.AppendJSON(nil, args[e.Number-1]))

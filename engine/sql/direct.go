@@ -75,7 +75,7 @@ func (d *directWriter) values(s *ast.SelectStmt) {
 		return
 	}
 	into := d.rows.into
-	for i := range d.table.Columns { // a later statement that reads such a row is refused
+	for i := range d.table.Columns { // a later statement can't read a default that has tx.revision
 		isGiven := slices.ContainsFunc(into, func(to target) bool { return to.column == i })
 		d.require(isGiven || !program.UsesRevision(d.table.Columns[i].Default))
 	}
@@ -111,7 +111,7 @@ func (d *directWriter) where(e ast.Expr) {
 			given = d.equatedWith(column, e)
 			return given != nil
 		})
-		if !d.require(at >= 0 && kindOf(d.table, column) != lang.KDouble) { // 0.0 equals -0.0
+		if !d.require(at >= 0) {
 			return
 		}
 		c := d.constant(given, target{table: d.table, column: column}, false)
@@ -158,7 +158,10 @@ func (d *directWriter) condition(e ast.Expr) {
 		}
 	case *ast.IsExpr:
 		if null, ok := e.Y.(*ast.Literal); ok && null.Kind == ast.LitNull && !e.Distinct {
-			left, accepts = e.X, map[bool]program.Order{false: program.Null, true: program.NotNull}[e.Not]
+			left, accepts = e.X, program.Null
+			if e.Not {
+				accepts = program.NotNull
+			}
 		}
 	}
 	column := d.columnOf(firstTerm(left))
@@ -215,7 +218,7 @@ func (d *directWriter) term(e ast.Expr, like target, isStored bool) program.Term
 	return program.Term{Operand: program.OperandOf(d.table, column)}
 }
 
-// columnOf returns the column that an expression names in the schema's spelling, or -1.
+// columnOf returns the column that an expression names, or -1.
 func (d *directWriter) columnOf(e ast.Expr) int {
 	e = bare(e)
 	if ref, ok := e.(*ast.QualifiedRef); ok {
@@ -227,10 +230,14 @@ func (d *directWriter) columnOf(e ast.Expr) int {
 			return -1
 		}
 	}
-	if column, ok := d.table.RowType.Shape.Index(foldCase(columnIn(e))); ok {
+	name, shape := columnIn(e), d.table.RowType.Shape
+	if column, ok := shape.Index(foldCase(name)); ok {
 		return column
 	}
-	return -1
+	if name == "" || beginsWithConstant(e) {
+		return -1
+	}
+	return spelled(&ast.Ident{Name: name}, "column", shape.Fields[:len(d.table.Columns)])
 }
 
 func (d *directWriter) constant(e ast.Expr, like target, isStored bool) constant {

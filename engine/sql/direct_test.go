@@ -35,6 +35,8 @@ func TestWhichWritesAreDirect(t *testing.T) {
 		`update things set s = :s where owner = 'ann' and id = 1 and _revision = :seen returning * @ {"s": "x", "seen": 3}`:                   true,
 		`insert into parts (id, owner, thing) values (null, ?, 1), (null, 'ann', 2) returning id @ ["ann"] ;; delete from parts where id = 1`: true,
 
+		`delete from things where "Ow_ner" = 'ann' and id = 1`: true,
+
 		`update things set n = 1 where id = 1`:                                                      false,
 		`update things set n = 1 where owner = 'ann' and id = 1 or n = 2`:                           false,
 		`update things set n = n * 2 where owner = 'ann' and id = 1`:                                false,
@@ -215,7 +217,7 @@ func (a *directAuthor) constant(column int) string {
 }
 
 func (a *directAuthor) name(column int) string {
-	return a.pick("", "", a.table.Name+".") + a.table.RowType.Shape.Fields[column]
+	return a.pick("", "", a.table.Name+".") + strings.Replace(a.table.RowType.Shape.Fields[column], "owner", a.pick("owner", "owner", `"Ow_ner"`), 1)
 }
 
 func (a *directAuthor) term(like int) string {

@@ -75,7 +75,7 @@ func (c *mergingCursor) Next() error {
 	r := c.inner.run
 	budget := cmp.Or(r.merging, usualMergeBudget)
 	// In the order of its groups, SQLite may stop after any of them. Later rows must not make it fail.
-	mayStop := c.inner.plan.sorts && r.statement.stopsEarly
+	mayStop := c.inner.plan.sorts && (r.statement.stopsEarly || r.statement.hasScalar)
 	if c.read < budget.after || c.gaveUp || mayStop || c.inner.EOF() {
 		return nil
 	}
@@ -131,6 +131,7 @@ func (c *mergingCursor) mergeRow(byKey map[string]int) (err error) {
 		if err != nil {
 			return err
 		}
+		row[i] = detached(row[i])
 		bytes += memoryOf(row[i])
 	}
 	byKey[string(c.key)] = len(c.merged)
@@ -138,6 +139,17 @@ func (c *mergingCursor) mergeRow(byKey map[string]int) (err error) {
 	c.bytes += bytes
 	c.inner.run.hashBytes += bytes
 	return c.inner.run.charge(uint64(bytes / bytesPerCost))
+}
+
+// detached copies a value that may share the memory of its whole row.
+func detached(v value.Value) value.Value {
+	if v.Size().Bytes == 0 {
+		return v
+	}
+	if own, _, err := value.DecodeBinary(value.AppendBinary(nil, v)); err == nil {
+		return own
+	}
+	return v
 }
 
 // addTo leaves a merged row unchanged if one of its subtotals can't take the inner cursor's row.

@@ -38,7 +38,7 @@ var orderedKinds = []lang.Kind{lang.KInt, lang.KDouble, lang.KDecimal, lang.KTim
 // withMerging changes the adapted text of a statement, so that its aggregates use subtotals where they can.
 func (c *conn) withMerging(s *statement, text string) (string, error) {
 	has := func(words []string) bool {
-		return slices.ContainsFunc(s.tokens, func(t token) bool { return slices.Contains(words, unquoted(t.text)) })
+		return slices.ContainsFunc(s.tokens, func(t token) bool { return t.text[0] != '\'' && slices.Contains(words, unquoted(t.text)) })
 	}
 	if c.run.unmerged || !has(mergedAggregates) || has(wordsAgainstMerging) {
 		return text, nil

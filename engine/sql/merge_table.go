@@ -42,7 +42,7 @@ func (s subtotal) combine(a, b value.Value) (both value.Value, ok bool) {
 	case b.IsNull():
 		return a, true
 	case a.IsNull():
-		return b, true
+		return b, s.kind != sumOfValues || b.Kind() != value.Int || isSmall(b)
 	case a.Kind() != b.Kind():
 		return a, false
 	case s.kind == leastValue || s.kind == greatestValue:
@@ -52,13 +52,14 @@ func (s subtotal) combine(a, b value.Value) (both value.Value, ok bool) {
 		}
 		return a, ok
 	case a.Kind() == value.Int:
-		areSmall := -maxSubtotal < min(a.Int(), b.Int()) && max(a.Int(), b.Int()) < maxSubtotal
-		return value.OfInt(a.Int() + b.Int()), areSmall
+		return value.OfInt(a.Int() + b.Int()), isSmall(a) && isSmall(b)
 	case a.Kind() == value.Decimal:
 		return value.AddDecimal(a, b)
 	}
 	return a, false
 }
+
+func isSmall(v value.Value) bool { return -maxSubtotal < v.Int() && v.Int() < maxSubtotal }
 
 // mergeLayout is what a query needs of a mergingTable.
 type mergeLayout struct {

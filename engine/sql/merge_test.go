@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -210,7 +211,8 @@ func TestMergingLeavesTheseAlone(t *testing.T) {
 		"select count(*) over () from sales window w as (order by sum(items)) limit 1":                                       {},
 		"with c as (select count(distinct sales.status) m from sales u) select (select count(*) + max(m) from c) from sales": {},
 		// Reading ahead would exceed the limit.
-		"select customer, count(*) from sales group by customer limit 15": {MaxRows: 400},
+		"select customer, count(*) from sales group by customer limit 15":                                                        {MaxRows: 400},
+		"with c as (select customer, count(*) n from sales group by customer) select (select n from c where customer + 0 >= 14)": {MaxRows: 400},
 	} {
 		got, _, err := g.query(&Request{Text: text}, o)
 		o.unmerged = true
@@ -224,5 +226,43 @@ func TestMergingLeavesTheseAlone(t *testing.T) {
 func TestHugeIntsKeepTheOrderOfTheirSum(t *testing.T) {
 	if _, ok := (subtotal{kind: sumOfValues}).combine(value.OfInt(1e17), value.OfInt(1e17)); ok {
 		t.Error("they are merged, so the sum may overflow before it meets the negative rows between them")
+	}
+}
+
+func TestANullLetsNoHugeIntMoveForward(t *testing.T) {
+	if _, ok := (subtotal{kind: sumOfValues}).combine(value.Value{}, value.OfInt(9e18)); ok {
+		t.Error("it is merged")
+	}
+}
+
+// Under a condition on rows, the texts of a row share one allocation.
+func TestMergedRowsKeepNoOtherColumnsAlive(t *testing.T) {
+	const count, bodyBytes = 1000, 20_000
+	g := newGroup(t, "# ordered\ntables: {docs: {key: [id], columns: {id: {type: int}, tenant: {type: int}, author: {type: string}, body: {type: string}},"+
+		" indexes: {by_tenant: {columns: [tenant]}}}}")
+	for first := 0; first < count; first += 50 {
+		const insert = "insert into docs select value, 1, 'a' || value, printf('%%%ds', 'x') from generate_series(%d, %d)"
+		g.write("execute", fmt.Sprintf(insert, bodyBytes, first, first+49))
+	}
+	heap := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapAlloc)
+	}
+	before, grown, seen := 0, 0, 0
+	o := seeing("docs", func(value.Value) (bool, error) {
+		switch seen++; seen {
+		case 300:
+			before = heap()
+		case count:
+			grown = heap() - before
+		}
+		return true, nil
+	})
+	g.lines("select max(body) from docs", Options{}) // it fills the store's cache
+	got := g.lines("select author, count(*) from docs where tenant = 1 group by author", o)
+	if len(got) != count || grown > count*bodyBytes/4 {
+		t.Errorf("%d groups hold %d bytes", len(got), grown)
 	}
 }

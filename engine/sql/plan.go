@@ -291,7 +291,8 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 			collation := info.Collation(i)
 			usable = usable && strings.EqualFold(collation, sqlTypes[kind].collation)
 		}
-		if op == in && kind == lang.KString && t.conn.run.statement.mayCollateList() {
+		s := t.conn.run.statement
+		if kind == lang.KString && (op == in || op == equal && s.mayCompareRows()) && s.mayCollateList() {
 			continue
 		}
 		if v, err := info.RHSValue(i); err == nil && kind == lang.KString && op != isNull && v.Type() != sqlite3.TEXT {
@@ -302,6 +303,16 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 		}
 	}
 	return list
+}
+
+// mayCompareRows reports whether an IN may have several columns, which SQLite offers as equalities.
+func (s *statement) mayCompareRows() bool {
+	for i := 1; i < len(s.tokens); i++ {
+		if s.tokens[i-1].text == ")" && strings.EqualFold(s.tokens[i].text, "in") {
+			return true
+		}
+	}
+	return false
 }
 
 // mayCollateList reports whether a subquery may give the list of an IN a collation, of which SQLite doesn't tell.

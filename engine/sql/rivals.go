@@ -25,6 +25,7 @@ type choice struct {
 // contest has the plans between which the values of one execution decide.
 type contest struct {
 	plans     []*plan // the usual one is first
+	guessed   *plan   // the cheapest by the planner's guess
 	terms     []term
 	arguments []int // by constraint: its position among the arguments of Filter
 	demand    demand
@@ -83,6 +84,10 @@ func (t *table) choose(e estimator, terms []term, info *sqlite3.IndexInfo) *plan
 	default:
 		chosen.contest = t.newContest(usual, plans, terms, info)
 		r.statement.contested = chosen.contest != nil && len(chosen.contest.plans) > 1
+		// Without a trial, a range is no reason to give up the order for a limit.
+		if chosen.contest == nil && cheapest.ordered && cheapest.fixed == usual.fixed && r.statement.hasWord("limit") {
+			chosen = *cheapest
+		}
 	}
 	// We have preferred it for better reasons than its guessed cost, so that must not deter SQLite.
 	chosen.cost = min(chosen.cost, cheapest.cost)
@@ -107,7 +112,12 @@ func (t *table) newContest(usual *plan, plans []*plan, terms []term, info *sqlit
 	if queries == nil {
 		return nil
 	}
-	return &contest{plans: rivals, terms: terms, demand: demandOf(queries, len(info.OrderBy) > 0)}
+	k := &contest{plans: rivals, terms: terms, demand: demandOf(queries, len(info.OrderBy) > 0)}
+	k.demand.hasOtherConditions = slices.ContainsFunc(queries, hasOtherConditions)
+	if len(plans) > 0 {
+		k.guessed = slices.MinFunc(plans, byCost)
+	}
+	return k
 }
 
 // neverBeats reports whether another plan is as good for all values.

@@ -46,13 +46,16 @@ func TestAnIndexGivesTheOrderOnlyIfThatIsCheaperThanSorting(t *testing.T) {
 	for text, want := range map[string]string{
 		grouped:                          "by key",
 		grouped + " order by r limit 10": "by key",
-		"with g as (" + grouped + ") select max(r) from g":                "by key",
-		grouped + " order by 1 limit 10":                                  "by index",
-		"select customer, count(*) from visits group by customer":         "by index",
-		"select * from visits order by customer limit 10":                 "by index",
-		"select * from (select * from visits order by customer) limit 10": "by index",
-		"select * from visits order by customer limit 10 offset 2900":     "by key",
-		"select max(customer), room from visits":                          "by index",
+		"with g as (" + grouped + ") select max(r) from g":                                              "by key",
+		grouped + " order by 1 limit 10":                                                                "by index",
+		"select customer, count(*) from visits group by customer":                                       "by index",
+		"select * from visits order by customer limit 10":                                               "by index",
+		"select * from (select * from visits order by customer) limit 10":                               "by index",
+		"select * from visits order by customer limit 10 offset 2900":                                   "by key",
+		"select * from visits order by customer limit -1 offset 5":                                      "by key",
+		"select * from visits where tenant = 1 and day <= 49 order by customer limit 1":                 "by index link2",
+		"select * from visits where tenant = 1 and day <= 49 and room <> 'r' order by customer limit 1": "by index link0",
+		"select max(customer), room from visits":                                                        "by index",
 	} {
 		if got := g.planOf(&Request{Text: text}, Options{}); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", text, got)
@@ -91,6 +94,23 @@ func TestATransactionConflictsOnlyWithinItsNarrowestRange(t *testing.T) {
 		g.write("execute", fmt.Sprintf("update visits set room = 'r%d' where tenant = 1 and id = %d", i, c.changed))
 		if got := describe(g.submit(done.Typed)); strings.Contains(got, "changes") == c.conflicts {
 			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestATransactionReadsAsFewRowsAsItCan(t *testing.T) {
+	g := visits(t)
+	g.apply(entry.Encode(&entry.Format{TimeMillis: 1, Version: engine.NewestFormat}))
+	for text, most := range map[string]uint64{
+		"select * from visits where customer < 400 order by tenant, id limit 1":                1,
+		"select (select room from visits where customer < 400 order by tenant, id limit 1)":    1,
+		"select room from visits where tenant = 1 and id between 0 and 399 and customer <= 14": 90,
+	} {
+		d := g.view.Draft(engine.DraftOptions{TimeMillis: 1, ID: entry.ID{Key: "t"}})
+		var read uint64
+		must(g.pool.Evaluate(d, must(ParseTransaction(bodyOf(text, ""))), Options{Ended: func(u StatementUsage) { read = u.Used.Rows }}, false))
+		if read > most {
+			t.Errorf("%s reads %d rows", text, read)
 		}
 	}
 }
@@ -147,6 +167,7 @@ func TestAListKeepsItsCollation(t *testing.T) {
 	for _, condition := range []string{
 		`name in (select value collate nocase from json_each('["NAME7"]'))`,
 		`name > 'a' and name in (select 'NAME7' collate nocase)`,
+		`(name, n) in (select 'NAME7' collate nocase, 49)`,
 		`(name = 'NAME7' collate nocase or name = 'NAME' collate nocase)`,
 	} {
 		lines, _, err := g.query(&Request{Text: "select n from numbers where " + condition}, Options{})

@@ -47,13 +47,22 @@ type entrant struct {
 	rows   *engine.Cursor // nil before its first turn
 	ranges []engine.Range // not started yet
 	stages
-	kept float64 // the rows that its sort keeps, if it can judge them by their entries; otherwise infinite
+	kept   float64 // the rows that its sort keeps, if it can judge them by their entries; otherwise infinite
+	wanted float64 // as in trial
+
+	// isRecorded makes only entries count. More of them make a transaction conflict with more writes, and a live query run more often.
+	isRecorded bool
 
 	seeks, entries, fetches, matches float64
 	ended                            bool
 }
 
+func (e *entrant) stopsEarly() bool { return e.plan.ordered && !math.IsInf(e.wanted, 1) }
+
 func (e *entrant) cost() float64 {
+	if e.isRecorded {
+		return e.seeks*startWeight + e.entries
+	}
 	fetches := min(e.fetches, e.kept+e.fetches*displacingShare)
 	cost := e.seeks*startWeight + e.entries + fetches*(e.plan.weight-1)
 	if !e.plan.ordered {
@@ -104,22 +113,27 @@ func (t *table) winner(k *contest, args []sqlite3.Value) (*plan, error) {
 	return best.plan, nil
 }
 
-// entrants returns the usual plan and its rivals. If reads are recorded, a wider range is no rival:
-// it would make a transaction conflict with more writes, and a live query run more often.
+// entrants returns the usual plan and its rivals. If reads are recorded, a wider range is a rival only if it may stop early.
 func (t *trial) entrants() []*entrant {
-	usual, recorded := t.plans[0], t.view != t.run.view
+	usual := t.plans[0]
 	list := []*entrant{t.newEntrant(usual, 1)}
 	for _, p := range t.plans[1:] {
+		e := t.newEntrant(p, rivalMargin)
 		wider := p.includes(usual) && !usual.includes(p)
-		if !recorded || !wider {
-			list = append(list, t.newEntrant(p, rivalMargin))
+		if !e.isRecorded || !wider || e.stopsEarly() {
+			list = append(list, e)
 		}
 	}
 	return list
 }
 
 func (t *trial) newEntrant(p *plan, margin float64) *entrant {
-	e := &entrant{plan: p, margin: margin, stages: p.stagesOf(t.conditions), kept: math.Inf(1)}
+	e := &entrant{plan: p, margin: margin, stages: p.stagesOf(t.conditions), kept: math.Inf(1), wanted: t.wanted}
+	e.isRecorded = t.view != t.run.view
+	// A condition that we can't try may leave so few matches that the read goes on to its end.
+	if t.demand.hasOtherConditions && p != t.plans[0] && p != t.guessed {
+		e.wanted = math.Inf(1)
+	}
 	if p.sortsEntries && len(e.ofRow) == 0 && !t.demand.grouped {
 		e.kept = t.wanted
 	}
@@ -194,15 +208,14 @@ func (t *trial) match(e *entrant) error {
 	}
 	e.fetches++
 	// Matches are worth reading rows if they end the read, or if sorting them is most of its cost.
-	stopsEarly := e.plan.ordered && !math.IsInf(t.wanted, 1)
 	mostlySorts := !e.plan.ordered && e.plan.weight < sortWeight
-	if stopsEarly || mostlySorts {
+	if e.stopsEarly() || mostlySorts {
 		if ok, err := t.run.meets(e.rows, e.ofRow); !ok {
 			return err
 		}
 	}
 	e.matches++
-	e.ended = e.plan.ordered && e.matches >= t.wanted
+	e.ended = e.plan.ordered && e.matches >= e.wanted
 	return nil
 }
 
@@ -219,9 +232,9 @@ func (t *trial) estimate(entrants []*entrant) (*entrant, error) {
 		}
 		entries := s.rowsThatMeet(e.ofRange)
 		fetched := (s.rowsThatMeet(slices.Concat(e.ofRange, e.ofEntry)) + e.fetches) / max(1, entries+e.entries)
-		if e.plan.ordered && matches > t.wanted {
+		if e.plan.ordered && matches > e.wanted {
 			// Matches often lie together, like the orders of one day. So the pace so far says more than their share.
-			entries = min(entries, e.entries*t.wanted/max(e.matches, math.SmallestNonzeroFloat32))
+			entries = min(entries, e.entries*e.wanted/max(e.matches, math.SmallestNonzeroFloat32))
 		}
 		e.seeks += float64(len(e.ranges))
 		e.entries = max(e.entries, entries)

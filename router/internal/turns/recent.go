@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// recentTime is longer than the next attempt of most transactions takes.
-	recentTime = 2 * time.Second
+	// recentTime covers the next attempt of a transaction with the usual deadline.
+	recentTime = 10 * time.Second
 	// maxRecentBytes limits the keys. With more, so many rows are contested that few of them starve anybody.
 	maxRecentBytes = 256 << 10
 )
