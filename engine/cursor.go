@@ -60,6 +60,9 @@ type Cursor struct {
 
 	ignoresWindow bool // of a batch
 
+	isIdle  func() bool // nil: it never reads ahead
+	scanned int         // rows of the present range
+
 	// These describe an entry: the index's columns, then the key's.
 	entryColumns []int
 	entryKinds   []value.Kind
@@ -90,6 +93,7 @@ type reusable interface {
 // Start moves to the first row of a range, or with desc to the last one.
 func (c *Cursor) Start(r *Range, desc bool) error {
 	c.noteEnd()
+	c.scanned = 0
 	c.valid, c.single = false, c.index == nil && len(r.Equal) == len(c.table.Key)
 	if d := c.view.draft; d != nil {
 		hidden, err := d.hides(c.table, c.index, r.Equal)
@@ -190,6 +194,7 @@ func (c *Cursor) Next() error {
 		c.valid = false
 		return nil
 	}
+	c.countScanned(1)
 	return c.settle(c.move())
 }
 
@@ -218,8 +223,12 @@ func NewSieve(t *schema.Table, column int, unwanted func(encoded []byte) bool) *
 // NextBut is like Next, but where that is cheap it first passes over rows that a Sieve selects. It may
 // still stop at one. The Sieve may be nil.
 func (c *Cursor) NextBut(s *Sieve) (passed int, err error) {
+	if s == nil || c.single || c.desc || c.index != nil || c.visible != nil {
+		return 0, c.Next()
+	}
+	c.countScanned(0)
 	it, sifts := c.it.(sifter)
-	if !sifts || s == nil || c.single || c.desc || c.index != nil || c.visible != nil {
+	if !sifts {
 		return 0, c.Next()
 	}
 	passed, ok := it.NextBut(mostPassed, s.unwanted)
@@ -229,6 +238,7 @@ func (c *Cursor) NextBut(s *Sieve) (passed int, err error) {
 			return passed, err
 		}
 	}
+	c.scanned += passed + 1
 	return passed, c.settle(ok)
 }
 

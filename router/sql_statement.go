@@ -93,7 +93,7 @@ func (st *statement) openQuery() (resultRows, error) {
 		return nil, err
 	}
 	request.Explain, request.SchemaOrder = st.rq.Flag("explain", false), prefersWrittenOrder(st.rq)
-	o := sql.Options{Group: st.group.name, Now: st.srv.cfg.Now(), Poll: st.poll, Access: st.access}
+	o := sql.Options{Group: st.group.name, Now: st.srv.cfg.Now(), Poll: st.poll, Access: st.access, IsIdle: st.isIdle}
 	if st.format == sqlJSON {
 		o.MaxRows = uint64(st.srv.cfg.SQLMaxRows)
 	}

@@ -21,6 +21,8 @@ const (
 	sqlPausePerTransaction = 2 * time.Millisecond
 	// sqlHeavyAfter makes a statement heavy whatever its cost, which omits the work of functions.
 	sqlHeavyAfter = 250 * time.Millisecond
+	// sqlIdleAfter is the time without transactions after which a scan may use a second core. It is longer than a pause.
+	sqlIdleAfter = 50 * time.Millisecond
 	// sqlTurn is how long a stream keeps a heavy slot before it queues again.
 	sqlTurn = time.Second
 	// These are the sizes of sqlSlots. Nodes with many processors have more.
@@ -59,6 +61,7 @@ type statementUsage struct {
 
 	slice   time.Time // start of its work since the last pause
 	applied uint64    // Config.Applied before that pause
+	busy    time.Time // when it last had to pause
 }
 
 // admit waits for a place among the short statements.
@@ -184,10 +187,14 @@ func (st *statement) leaveHeavy() {
 func (st *statement) yieldToTransactions(worked time.Duration) {
 	before := st.applied
 	if st.applied = st.srv.cfg.Applied(); st.applied > before {
+		st.busy = time.Now()
 		sleep.For(st.ctx, min(st.rq.longestPause(worked), time.Duration(st.applied-before)*sqlPausePerTransaction, sqlTurn))
 	}
 	st.slice = time.Now()
 }
+
+// isIdle reports whether the node has applied no transactions lately, as far as a heavy statement has noticed.
+func (st *statement) isIdle() bool { return time.Since(st.busy) > sqlIdleAfter }
 
 // longestPause returns the pause that leaves the request its share of the time.
 func (rq *Request) longestPause(worked time.Duration) time.Duration {

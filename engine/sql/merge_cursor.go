@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 
 	"github.com/ncruces/go-sqlite3"
@@ -36,10 +37,11 @@ type mergingCursor struct {
 	plan  *mergePlan
 	// limits has, by column, the values of plan.limits. A column is missing if one has no exact form in its type.
 	limits [maxMergingColumns][]value.Value
+	grains [maxMergingColumns]grain // of the columns that have all their limits
 
-	read    int             // rows of the inner cursor since Filter
-	gaveUp  bool            // merging saves too little
-	merged  [][]value.Value // each has the subtotals, and then the plan's columns
+	read    int        // rows of the inner cursor since Filter
+	gaveUp  bool       // merging saves too little
+	merged  mergedRows // each has the subtotals, and then the plan's columns
 	bytes   int
 	key     []byte
 	scratch []value.Value
@@ -59,16 +61,22 @@ func (c *mergingCursor) Filter(number int, text string, args ...sqlite3.Value) e
 			c.limits[column] = append(c.limits[column], limit)
 		}
 	}
+	for column, g := range c.table.grains {
+		c.grains[column] = g
+		if c.table.limits[column] > 0 && c.limits[column] == nil {
+			c.grains[column] = 0
+		}
+	}
 	return c.inner.Filter(number, text, args...)
 }
 
 func (c *mergingCursor) Next() error {
-	if len(c.merged) > 0 {
-		c.merged = c.merged[1:]
+	if !c.merged.isEmpty() {
+		c.merged.dropFirst()
 	} else if err := c.nextInner(); err != nil {
 		return err
 	}
-	if len(c.merged) > 0 {
+	if !c.merged.isEmpty() {
 		return nil
 	}
 	c.release()
@@ -89,38 +97,38 @@ func (c *mergingCursor) nextInner() error {
 
 // merge fills merged from the inner cursor's row on.
 func (c *mergingCursor) merge(maxBytes int) error {
-	byKey := map[string]int{}
+	c.merged.width = max(1, len(c.table.subtotals)+len(c.plan.columns))
 	rows := 0
 	for ; !c.inner.EOF() && c.bytes < maxBytes; rows++ {
-		isFutile := rows == trialRows && rows-len(c.merged) < trialMerges
+		isFutile := rows == trialRows && rows-c.merged.count() < trialMerges
 		if isFutile {
 			break
 		}
-		if err := c.mergeRow(byKey); err != nil {
+		if err := c.mergeRow(); err != nil {
 			return err
 		}
 		if err := c.nextInner(); err != nil {
 			return err
 		}
 	}
-	savesLittle := rows >= trialRows && len(c.merged) > rows*3/4
+	savesLittle := rows >= trialRows && c.merged.count() > rows*3/4
 	lacksMemory := rows == 0
 	c.gaveUp = savesLittle || lacksMemory
 	return nil
 }
 
 // mergeRow adds the inner cursor's row to an equal one, or else appends it.
-func (c *mergingCursor) mergeRow(byKey map[string]int) (err error) {
+func (c *mergingCursor) mergeRow() (err error) {
 	if err := c.setKey(); err != nil {
 		return err
 	}
-	if at, found := byKey[string(c.key)]; found {
-		if added, err := c.addTo(c.merged[at]); added || err != nil {
+	if equal := c.merged.find(c.key); equal != nil {
+		if added, err := c.addTo(equal); added || err != nil {
 			return err
 		}
 	}
 	subtotals := c.table.subtotals
-	row := make([]value.Value, len(subtotals)+len(c.plan.columns))
+	row := c.merged.add(c.key)[:len(subtotals)+len(c.plan.columns)]
 	bytes := mergedRowBytes + len(c.key)
 	for i := range row {
 		if i < len(subtotals) {
@@ -134,8 +142,6 @@ func (c *mergingCursor) mergeRow(byKey map[string]int) (err error) {
 		row[i] = detached(row[i])
 		bytes += memoryOf(row[i])
 	}
-	byKey[string(c.key)] = len(c.merged)
-	c.merged = append(c.merged, row)
 	c.bytes += bytes
 	c.inner.run.hashBytes += bytes
 	return c.inner.run.charge(uint64(bytes / bytesPerCost))
@@ -175,8 +181,9 @@ func (c *mergingCursor) setKey() error {
 	const isValue, isSides = 0, 1
 	c.key = c.key[:0]
 	for _, column := range c.plan.columns {
-		limits := c.limits[column]
-		if encoded := c.inner.encoded(c.table.inner.order[column]); encoded != nil && limits == nil {
+		limits, g := c.limits[column], c.grains[column]
+		needsValue := limits == nil && g == 0
+		if encoded := c.inner.encoded(c.table.inner.order[column]); encoded != nil && needsValue {
 			c.key = append(append(c.key, isValue), encoded...)
 			continue
 		}
@@ -184,11 +191,15 @@ func (c *mergingCursor) setKey() error {
 		if err != nil {
 			return err
 		}
-		if limits == nil || v.Kind() != limits[0].Kind() {
+		start, hasPeriod := int64(0), true
+		if g != 0 {
+			start, hasPeriod = g.period(v)
+		}
+		if needsValue || !hasPeriod || limits != nil && v.Kind() != limits[0].Kind() {
 			c.key = value.AppendBinary(append(c.key, isValue), v)
 			continue
 		}
-		c.key = append(c.key, isSides)
+		c.key = binary.AppendVarint(append(c.key, isSides), start)
 		for _, limit := range limits {
 			c.key = append(c.key, byte(cmp.Compare(byValue(v, limit), 0)))
 		}
@@ -224,19 +235,19 @@ func (c *mergingCursor) Column(ctx sqlite3.Context, n int) error {
 	switch at := n - len(c.table.inner.order); {
 	case at >= len(subtotals):
 		return r.fail(errMergedColumn)
-	case at >= 0 && len(c.merged) > 0:
-		setResult(ctx, c.table.kindOf(subtotals[at]), c.merged[0][at])
+	case at >= 0 && !c.merged.isEmpty():
+		setResult(ctx, c.table.kindOf(subtotals[at]), c.merged.values[at])
 		return nil
 	case at >= 0:
 		v, err := c.subtotalOfRow(subtotals[at])
 		setResult(ctx, c.table.kindOf(subtotals[at]), v)
 		return r.fail(err)
-	case len(c.merged) == 0:
+	case c.merged.isEmpty():
 		return c.inner.Column(ctx, n)
 	}
 	for i, column := range c.plan.columns {
 		if column == n {
-			v := c.merged[0][len(subtotals)+i]
+			v := c.merged.values[len(subtotals)+i]
 			setResult(ctx, c.table.columnKind(n), v)
 			return r.chargeBulk(uint64(memoryOf(v) / copiedPerCost))
 		}
@@ -244,7 +255,7 @@ func (c *mergingCursor) Column(ctx sqlite3.Context, n int) error {
 	return r.fail(errMergedColumn)
 }
 
-func (c *mergingCursor) EOF() bool { return len(c.merged) == 0 && c.inner.EOF() }
+func (c *mergingCursor) EOF() bool { return c.merged.isEmpty() && c.inner.EOF() }
 
 func (c *mergingCursor) RowID() (int64, error) { return c.inner.RowID() }
 
@@ -255,5 +266,5 @@ func (c *mergingCursor) Close() error {
 
 func (c *mergingCursor) release() {
 	c.inner.run.hashBytes -= c.bytes
-	c.merged, c.bytes = nil, 0
+	c.merged, c.bytes = mergedRows{}, 0
 }

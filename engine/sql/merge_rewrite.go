@@ -237,9 +237,9 @@ func (m *merging) columnOf(e ast.Node) (column int, ok bool) {
 	return column, column >= 0
 }
 
-// findLimited notes the columns that the query only compares with constant limits, as in placed >= ?.
+// findLimited notes the columns that the query only compares with constant limits, as in placed >= ?, or rounds to periods.
 func (m *merging) findLimited() {
-	limits := map[int]int{}
+	limits, grains := map[int]int{}, m.findGrains()
 	for _, e := range conjuncts(m.query.Where) {
 		compared, count := constantLimits(bare(e))
 		column, isOwn := m.columnOf(compared)
@@ -251,10 +251,11 @@ func (m *merging) findLimited() {
 	ast.Walk(m.query, func(n ast.Node) bool {
 		if column, isOwn := m.columnOf(n); isOwn && !m.settled[n] {
 			delete(limits, column)
+			delete(grains, column)
 		}
 		return !m.settled[n]
 	})
-	m.layout.limits = limits
+	m.layout.limits, m.layout.grains = limits, grains
 }
 
 // constantLimits returns what a condition compares, and with how many limits. That is nil for other conditions.

@@ -67,6 +67,8 @@ type mergeLayout struct {
 	// limits has the columns that the query only compares with constants, and the number of those.
 	// Rows on the same side of each constant may be merged.
 	limits map[int]int
+	// grains has the timestamps of which the query uses only periods, apart from such limits.
+	grains map[int]grain
 }
 
 // add returns the name of a subtotal's column.

@@ -10,12 +10,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ncruces/go-sqlite3"
+
 	"lockstep/engine"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
 var mergeSeeds = flag.Uint64("merge.seeds", 1000, "how many statements to compare with and without merged rows")
+
+var timesOfDay = []time.Duration{0, time.Minute, 90 * time.Minute, 100 * time.Minute, -time.Minute, -time.Microsecond, 0}
 
 // salesGroup has twenty sales for each customer.
 func salesGroup(t testing.TB, count int) *group {
@@ -52,7 +56,7 @@ procedures:
 	}
 	for id := range count {
 		const sell = `{"procedure": "sell", "params": {"id": %d, "customer": %d, "placed": %q, "status": %q, "total": "%.2f", "n": %d}}`
-		placed := time.Date(2026, 1, 1+r.IntN(count/4), 0, 0, 0, 0, time.UTC).Format(time.RFC3339)
+		placed := time.Date(2026, 1, 1+r.IntN(count/4), 0, 0, 0, 0, time.UTC).Add(timesOfDay[id%len(timesOfDay)]).Format(time.RFC3339Nano)
 		status := []string{"open", "Open", "paid", "paid"}[r.IntN(4)]
 		calls = append(calls, fmt.Sprintf(sell, id, r.IntN(count/20), placed, status, float64(r.IntN(count/4)-10)/4, r.IntN(8)))
 	}
@@ -78,10 +82,11 @@ func drawReport(r *rand.Rand) string {
 	condition := func() string {
 		return one("1|1|status = 'paid'|status like 'o%'|items is null|items > 1|s.items <= '2'|items < 2.5|items between -1 and 3|items <> 2|" +
 			"items not between 0 and 1|2 > items|total > 5|total <= 9.75|total < '10.255'|placed >= '2026-02-01'|placed < date('2026-03-01')|" +
-			"weight > 0.3|customer in (3, 4, 9)|customer > 5|s.id >= 100|s.id < 300|s.id > customer * 10|items > null|items < 'x'|items > ?1|total < ?1|" +
+			"placed > '2026-01-20 01:35'|placed <= '2026-03'|date(placed) <> '2026-01-09'|weight > 0.3|customer in (3, 4, 9)|customer > 5|s.id >= 100|s.id < 300|s.id > customer * 10|items > null|items < 'x'|items > ?1|total < ?1|" +
 			"(customer = 3 or s.id < 200)|exists (select 1 from customers where id = items)")
 	}
-	from, keys := "sales s", "status|status collate nocase|customer|items|items % 2|total|strftime('%m', placed)|customer, status|s.id"
+	from, keys := "sales s", "status|status collate nocase|customer|items|items % 2|total|strftime('%m', placed)|customer, status|s.id|"+
+		"date(placed)|strftime('%H', s.placed)|strftime('%M', placed)|date(placed), strftime('%H', placed)|date(placed, '+1 minute')"
 	if r.IntN(3) == 0 {
 		from = one("sales s join customers c|sales s left join customers c|customers c left join sales s|customers c cross join sales s|" +
 			"customers c full join sales s")
@@ -264,5 +269,20 @@ func TestMergedRowsKeepNoOtherColumnsAlive(t *testing.T) {
 	got := g.lines("select author, count(*) from docs where tenant = 1 group by author", o)
 	if len(got) != count || grown > count*bodyBytes/4 {
 		t.Errorf("%d groups hold %d bytes", len(got), grown)
+	}
+}
+
+func TestRowsOfOneDayAreMerged(t *testing.T) {
+	g := newGroup(t, "# ordered\ntables: {t: {key: [id], columns: {id: {type: int}, at: {type: timestamp}}}}")
+	g.write("execute", "insert into t select value, datetime(value * 100 - 100000, 'unixepoch') from generate_series(1, 3000)")
+	steps := func(text string) int {
+		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{}))
+		defer rows.Close()
+		for rows.Next() {
+		}
+		return rows.run.statement.Status(sqlite3.STMTSTATUS_VM_STEP, true)
+	}
+	if byDay, byMinute := steps("select date(at), count(*) from t group by 1"), steps("select strftime('%M', at), count(*) from t group by 1"); 5*byDay > byMinute {
+		t.Errorf("days take %d steps, and minutes %d", byDay, byMinute)
 	}
 }

@@ -49,6 +49,8 @@ type Options struct {
 	// Access is called once for each table of the statement. It returns an error if the caller
 	// may not read the table, and a filter if the caller may read only some rows.
 	Access func(*schema.Table) (engine.RowFilter, error)
+	// IsIdle reports whether a long scan may use a second core at present. If it is nil, none does.
+	IsIdle func() bool
 	// Ended is called after each statement of a transaction, also one that fails. So the caller can take its time.
 	Ended func(StatementUsage)
 
@@ -154,6 +156,7 @@ func (r *run) open(t *schema.Table, x *schema.Index) (*engine.Cursor, error) {
 		return nil, err
 	}
 	c := r.view.Cursor(t, x, visible, r.countRow)
+	c.ReadAhead(r.IsIdle)
 	if r.statement.mentions[t.Name] > 1 { // a subquery often reads the same rows, for example for their total
 		c.Share(&r.shared)
 	}

@@ -17,6 +17,9 @@ var tagLengths = func() (lengths [256]uint8) {
 	return lengths
 }()
 
+// tagNumbers has the number of varints after each tag that is followed by nothing else.
+var tagNumbers = [256]uint8{tagInt: 1, tagDate: 1, tagTimestamp: 2, tagDecimal: 2}
+
 // LengthByTag returns the length of a value's binary form from its first byte. It is 0 if only
 // Length can tell.
 func LengthByTag(tag byte) int { return int(tagLengths[tag]) }
@@ -29,11 +32,12 @@ func Length(src []byte) (int, error) {
 	if length := LengthByTag(src[0]); 0 < length && length <= len(src) {
 		return length, nil
 	}
-	if src[0] == tagInt {
-		for at := 1; at < min(len(src), binary.MaxVarintLen64); at++ {
-			if src[at] < 0x80 {
-				return at + 1, nil
-			}
+	for at, left := 1, tagNumbers[src[0]]; left > 0 && at < min(len(src), binary.MaxVarintLen64); at++ {
+		if src[at] >= 0x80 {
+			continue
+		}
+		if left--; left == 0 {
+			return at + 1, nil
 		}
 	}
 	rest, err := SkipBinary(src)
