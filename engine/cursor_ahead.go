@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math"
+	"sync"
 
 	"lockstep/engine/keyspace"
 )
@@ -11,8 +12,9 @@ import (
 const (
 	// rowsBeforeReadAhead keeps short reads from fetching rows in vain.
 	rowsBeforeReadAhead = 4096
-	// pieceBytes take much longer to fetch than another core takes to wake up.
-	pieceBytes = 256 << 10
+	// maxOrdered pieces take several milliseconds. A virtual machine may need one to wake up a core.
+	maxOrdered = 16
+	pieceBytes = 128 << 10
 )
 
 // ReadAhead lets the cursor use a second core for a long scan, while isIdle says that nobody needs it.
@@ -27,7 +29,7 @@ func (c *Cursor) countScanned(rows int) {
 	c.scanned = math.MinInt // until the next range
 	it, sifts := c.it.(sifter)
 	if sifts && !c.desc && c.index == nil && c.visible == nil && c.view.draft == nil {
-		c.it = &aheadIter{Iterator: c.it, source: it, isIdle: c.isIdle, fetched: make(chan any, 1)}
+		c.it = newAheadIter(c.it, it, c.isIdle)
 	}
 }
 
@@ -37,6 +39,7 @@ type piece struct {
 	ends   []int
 	isLast bool
 	err    error
+	panic  any
 }
 
 // aheadIter continues an iterator. It only moves forwards, and has no keys.
@@ -45,17 +48,25 @@ type aheadIter struct {
 	source sifter
 	isIdle func() bool
 
-	present piece
+	present *piece
 	passed  int // values of present, including value
 	value   []byte
 
-	next       piece
-	isFetching bool     // a goroutine has next and the source
-	fetched    chan any // gets its panic, or nil
+	// A goroutine has the source while pieces are ordered. It ends when it finds no order.
+	ordered         int
+	orders, fetched chan *piece
+	mu              sync.Mutex
+	isWorking       bool
 }
 
-func (a *aheadIter) fetch() {
-	p := &a.next
+func newAheadIter(it keyspace.Iterator, source sifter, isIdle func() bool) *aheadIter {
+	a := &aheadIter{Iterator: it, source: source, isIdle: isIdle, present: new(piece)}
+	a.orders, a.fetched = make(chan *piece, maxOrdered), make(chan *piece, maxOrdered)
+	return a
+}
+
+func (a *aheadIter) fetch(p *piece) {
+	defer func() { p.panic = recover() }()
 	p.data, p.ends = p.data[:0], p.ends[:0]
 	_, more := a.source.NextBut(math.MaxInt, func(value []byte) bool {
 		p.data = append(p.data, value...)
@@ -68,31 +79,56 @@ func (a *aheadIter) fetch() {
 	}
 }
 
-// await waits for the goroutine, if there is one, and passes on its panic.
-func (a *aheadIter) await() {
-	if !a.isFetching {
-		return
-	}
-	a.isFetching = false
-	if cause := <-a.fetched; cause != nil {
-		panic(cause)
+func (a *aheadIter) order(p *piece) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ordered++
+	a.orders <- p
+	if !a.isWorking {
+		a.isWorking = true
+		go a.work()
 	}
 }
 
+func (a *aheadIter) work() {
+	for p := a.nextOrder(); p != nil; p = a.nextOrder() {
+		a.fetch(p)
+		a.fetched <- p
+	}
+}
+
+func (a *aheadIter) nextOrder() *piece {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.isWorking = len(a.orders) > 0
+	if !a.isWorking {
+		return nil
+	}
+	return <-a.orders
+}
+
+// takeNext orders one more piece each time, so a read that ends early has fetched at most twice its rows.
 func (a *aheadIter) takeNext() {
-	if !a.isFetching {
-		a.fetch()
+	used := a.present
+	if a.isIdle() {
+		hasLargeRows := len(used.data) > 2*pieceBytes
+		if a.ordered == 0 || !hasLargeRows {
+			a.order(used)
+		}
+		if a.ordered < maxOrdered && !hasLargeRows {
+			a.order(new(piece))
+		}
 	}
-	a.await()
-	a.present, a.next, a.passed = a.next, a.present, 0
-	if a.present.isLast || !a.isIdle() {
-		return
+	if a.ordered > 0 {
+		a.ordered--
+		a.present = <-a.fetched
+	} else {
+		a.fetch(used)
 	}
-	a.isFetching = true
-	go func() {
-		defer func() { a.fetched <- recover() }()
-		a.fetch()
-	}()
+	a.passed = 0
+	if a.present.panic != nil {
+		panic(a.present.panic)
+	}
 }
 
 func (a *aheadIter) Next() bool {
@@ -124,8 +160,9 @@ func (a *aheadIter) Value() []byte { return a.value }
 
 func (a *aheadIter) Err() error { return a.present.err }
 
-func (a *aheadIter) Close() (err error) {
-	defer func() { err = a.Iterator.Close() }()
-	a.await()
-	return nil
+func (a *aheadIter) Close() error {
+	for ; a.ordered > 0; a.ordered-- {
+		<-a.fetched
+	}
+	return a.Iterator.Close()
 }
