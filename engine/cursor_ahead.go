@@ -107,7 +107,7 @@ func (a *aheadIter) nextOrder() *piece {
 	return <-a.orders
 }
 
-// takeNext orders one more piece each time, so a read that ends early has fetched at most twice its rows.
+// takeNext orders one more piece each time, so a read that ends early has fetched little in vain.
 func (a *aheadIter) takeNext() {
 	used := a.present
 	if a.isIdle() {
@@ -161,6 +161,11 @@ func (a *aheadIter) Value() []byte { return a.value }
 func (a *aheadIter) Err() error { return a.present.err }
 
 func (a *aheadIter) Close() error {
+	a.mu.Lock()
+	for ; len(a.orders) > 0; a.ordered-- {
+		<-a.orders
+	}
+	a.mu.Unlock()
 	for ; a.ordered > 0; a.ordered-- {
 		<-a.fetched
 	}

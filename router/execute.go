@@ -56,6 +56,11 @@ type execution struct {
 // execute serves a transaction of SQL statements.
 func (s *Server) execute(rq *Request) *api.Problem {
 	f := rq.local
+	if !rq.wantsDryRun() { // a refusal must cost less than parsing
+		if p := s.checkCrowd(rq); p != nil {
+			return p
+		}
+	}
 	tx, err := sql.ParseTransaction(rq.body.b)
 	if err != nil {
 		return evaluationFailed(err)
@@ -72,9 +77,6 @@ func (s *Server) execute(rq *Request) *api.Problem {
 		return p
 	}
 	op, p := rq.NewOperation(x.build, "id")
-	if p == nil {
-		p = s.checkCrowd(rq)
-	}
 	if p == nil && tx.Batches != nil { // nothing certifies the rows that a batch passes over
 		p = s.linearize(f, rq.Deadline, s.patience(rq.Deadline))
 	}

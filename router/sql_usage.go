@@ -21,7 +21,7 @@ const (
 	sqlPausePerTransaction = 2 * time.Millisecond
 	// sqlHeavyAfter makes a statement heavy whatever its cost, which omits the work of functions.
 	sqlHeavyAfter = 250 * time.Millisecond
-	// sqlIdleAfter is the time without transactions after which a scan may use a second core. It is longer than a pause.
+	// sqlIdleAfter is the time without transactions after which a scan may use a second core.
 	sqlIdleAfter = 50 * time.Millisecond
 	// sqlTurn is how long a stream keeps a heavy slot before it queues again.
 	sqlTurn = time.Second
@@ -187,8 +187,8 @@ func (st *statement) leaveHeavy() {
 func (st *statement) yieldToTransactions(worked time.Duration) {
 	before := st.applied
 	if st.applied = st.srv.cfg.Applied(); st.applied > before {
-		st.busy = time.Now()
 		sleep.For(st.ctx, min(st.rq.longestPause(worked), time.Duration(st.applied-before)*sqlPausePerTransaction, sqlTurn))
+		st.busy = time.Now()
 	}
 	st.slice = time.Now()
 }

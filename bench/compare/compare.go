@@ -289,7 +289,11 @@ func (c *Config) record(of *record.Course) record.Run {
 // Reports returns a result for each database, Lockstep's first. Without the first row, it returns one
 // result with tables. If a check failed, that has no figures.
 func (r *Result) Reports(ctx context.Context) []report.Result {
-	common := r.record.Report(ctx, "the same transfers", r.Checks)
+	title := "the same transfers"
+	if len(r.Peers) == 0 && (r.TablesResult != nil || r.ShopResult != nil) {
+		title = "the same work"
+	}
+	common := r.record.Report(ctx, title, r.Checks)
 	common.Notes = r.Notes
 	common.Machine = append(common.Machine, record.YardstickFacts(r.Yardstick, r.Sync)...)
 	if len(r.Peers) == 0 {

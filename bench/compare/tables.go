@@ -87,8 +87,7 @@ func (r *Result) addTables(ctx context.Context, cfg Config) error {
 	if own.Memory == 0 {
 		own.Memory = cluster.NodeMemory(1)
 	}
-	var jobErrors error
-	err := withPair(ctx, own, cfg.Tables.Postgres, func(p *pair) error {
+	return withPair(ctx, own, cfg.Tables.Postgres, func(p *pair) error {
 		if err := p.loadTables(ctx, &cfg); err != nil {
 			return err
 		}
@@ -103,6 +102,7 @@ func (r *Result) addTables(ctx context.Context, cfg Config) error {
 			return err
 		}
 		result.Peak = harness.PeakMemory(pid)
+		var jobErrors error
 		for _, j := range all {
 			result.add(j)
 			jobErrors = errors.Join(jobErrors, j.failed)
@@ -110,15 +110,18 @@ func (r *Result) addTables(ctx context.Context, cfg Config) error {
 		result.summarize()
 		r.TablesResult = result
 		r.addChecks(check.Results{checkAnswers(all), p.cluster.CheckNodes()}, "_tables")
-		return r.Checks.Failure()
+		return errors.Join(r.Checks.Failure(), jobErrors) // that keeps the node's log
 	})
-	return errors.Join(err, jobErrors)
 }
 
 // runJobs lets the systems take turns, each with all jobs.
 func (r *Result) runJobs(ctx context.Context, cfg *Config, jobs []job) (all []*jobTurns, err error) {
 	for _, j := range jobs {
 		all = append(all, &jobTurns{job: j})
+	}
+	for side, name := range sideNames {
+		cfg.Progress("warming the caches: " + name)
+		(&jobTurns{job: jobs[0]}).turn(ctx, side) // an error recurs in the first turn
 	}
 	for turn := range cfg.Repeat {
 		for side, name := range sideNames {

@@ -166,7 +166,7 @@ func (p *pair) postgresExport(ctx context.Context, w *stopwatch) (answer, error)
 	err = w.time(func() error {
 		out := bufio.NewWriterSize(file, 64<<10)
 		_, err := p.conn.PgConn().CopyTo(ctx, out, "COPY orders (id, customer, note, placed, status, total) TO STDOUT CSV HEADER")
-		return errors.Join(err, out.Flush(), file.Close())
+		return errors.Join(err, out.Flush(), file.Sync(), file.Close()) // lockstep export syncs too
 	})
 	if err != nil {
 		return nil, err
@@ -174,7 +174,7 @@ func (p *pair) postgresExport(ctx context.Context, w *stopwatch) (answer, error)
 	return digestExport(file.Name(), "2006-01-02 15:04:05-07")
 }
 
-// byPlaced reads a range that is narrow enough for the new index, so a wrong index gives a wrong answer.
+// byPlaced reads a range that is narrow enough for the new index, so the planners should use it.
 const byPlaced = "select count(*), sum(id) from orders where placed >= '2025-01-01' and placed < '2025-01-04'"
 
 func (p *pair) ownIndex(ctx context.Context, w *stopwatch) (answer, error) {

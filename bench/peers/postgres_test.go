@@ -131,6 +131,9 @@ func TestSlowAWrongAnswerFailsTheCheck(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := tinyRow(t, c.row)
 			cfg.Repeat = 1
+			if c.name == "lost payments" { // even if each caller makes only one call, some are payments
+				cfg.Connections = 24
+			}
 			cfg.Tables.Postgres = planted(cfg.Tables.Postgres, c.write, c.table, c.statement)
 			cfg.Shop.Postgres = planted(cfg.Shop.Postgres, c.write, c.table, c.statement)
 			r, err := compare.Run(benchtest.Context(t), cfg)

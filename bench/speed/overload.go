@@ -64,6 +64,11 @@ type Overload struct {
 	P50         float64 `json:"p50_ms,omitempty"` // of committed transactions, from sending
 	P99         float64 `json:"p99_ms,omitempty"`
 
+	// These count commits for each second that the nodes spend on a processor, so the load's own share doesn't matter.
+	PeakPerCPU  float64 `json:"peak_per_node_cpu_second,omitempty"`
+	PerCPU      float64 `json:"tx_per_node_cpu_second,omitempty"`
+	RatioPerCPU float64 `json:"ratio_to_peak_per_cpu,omitempty"`
+
 	Refused    float64 `json:"refused_per_second"`       // 429 overloaded
 	RefusedP50 float64 `json:"refused_p50_ms,omitempty"` // from sending to the answer
 	RefusedP99 float64 `json:"refused_p99_ms,omitempty"`
@@ -157,6 +162,10 @@ func (r *Overload) figures(peak, over *measurement, answers *load.Refusals) {
 	seconds := over.To.Sub(over.From).Seconds()
 	r.Peak, r.PerSecond = float64(peak.Committed)/seconds, float64(answers.Commits.TotalCount())/seconds
 	r.Ratio = r.PerSecond / r.Peak
+	r.PeakPerCPU, r.PerCPU = peak.perNodeCPU(r.Peak*seconds), over.perNodeCPU(r.PerSecond*seconds)
+	if r.PeakPerCPU > 0 {
+		r.RatioPerCPU = r.PerCPU / r.PeakPerCPU
+	}
 	r.Refused = float64(answers.Refused.TotalCount()) / seconds
 	r.Offered = r.PerSecond + r.Refused
 	r.P50, r.P99 = stats.MicrosToMillis(answers.Commits.ValueAtPercentile(50)), stats.MicrosToMillis(answers.Commits.ValueAtPercentile(99))
@@ -168,6 +177,21 @@ func (r *Overload) figures(peak, over *measurement, answers *load.Refusals) {
 	r.record.Latency = record.Curve(answers.Commits)
 }
 
+// perNodeCPU divides a count by the processor time of all nodes. It returns 0 if that is unknown.
+func (m *measurement) perNodeCPU(count float64) float64 {
+	used, _ := m.after.since(m.before)
+	seconds := 0.0
+	for _, u := range used {
+		if u.Process != generator {
+			seconds += u.Seconds
+		}
+	}
+	if seconds == 0 {
+		return 0
+	}
+	return count / seconds
+}
+
 // Report shows the rate of commits, and how fast the other transactions were rejected.
 func (r *Overload) Report(ctx context.Context) report.Result {
 	all := r.record.Report(ctx, "overload", r.Checks)
@@ -175,6 +199,8 @@ func (r *Overload) Report(ctx context.Context) report.Result {
 	if r.Peak > 0 {
 		all.Figures = slices.Concat(
 			record.Single("peak", "transactions per second", true, &r.Peak), record.Single("throughput in overload", "transactions per second", true, &r.PerSecond),
+			record.Single("peak for the nodes' processor time", "transactions per CPU second", true, &r.PeakPerCPU),
+			record.Single("overload for the nodes' processor time", "transactions per CPU second", true, &r.PerCPU),
 			record.Single("p99 latency", "ms", false, &r.P99), record.Single("refused", "per second", false, &r.Refused), record.Single("p99 until refused", "ms", false, &r.RefusedP99))
 	}
 	return all

@@ -24,6 +24,9 @@ func TestSlowOverloadIsAccountedFor(t *testing.T) {
 		doc, _ := json.Marshal(result)
 		t.Errorf("the result is %s", doc)
 	}
+	if result.PeakPerCPU <= 0 || result.RatioPerCPU != result.PerCPU/result.PeakPerCPU {
+		t.Errorf("the nodes commit %v and %v for each second of their processors", result.PeakPerCPU, result.PerCPU)
+	}
 	if refused := float64(result.Errors["overloaded"]); result.Refused > refused {
 		t.Errorf("the result has %v rejected per second, but %v were rejected in all", result.Refused, refused)
 	}

@@ -125,7 +125,7 @@ memory as a node of Lockstep.`,
 	f.IntVar(&cfg.Tables.Rows, "rows", 2_000_000, "number of orders in the row tables")
 	f.BoolVar(&cfg.Tables.OnlyReports, "only-reports", false, "leave the export and the index out of the row tables")
 	f.Var(&memory, "memory", "the node's --memory in the row tables (default: that of a node alone on this machine)")
-	f.IntVar(&cfg.Shop.Warehouses, "warehouses", 4, "number of warehouses in the row shop")
+	f.IntVar(&cfg.Shop.Warehouses, "warehouses", 7, "number of warehouses in the row shop")
 	f.Float64Var(&cfg.Shop.Scale, "scale", 0.1, "`SHARE` of TPC-C's customers and items per warehouse in the row shop")
 	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "warm-up time before each measurement")
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time per turn")

@@ -152,7 +152,7 @@ that rate without waiting for answers. Rejected requests (429 overloaded) are no
 The result shows the remaining throughput and how quickly requests are rejected.
 
 The clients use more CPU during the overload. If they share a machine with the cluster,
-they cause part of the drop.`,
+they cause part of the drop. So the result also has the rates per CPU second of the nodes.`,
 		Example: `  bench overload --factor 4
   bench overload --server 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 --connections 10000`,
 		Args: cobra.NoArgs,

@@ -30,14 +30,7 @@ const (
 // queriesAround returns the query that reads a table, and then those that have it as their only source.
 // It returns nil unless the statement is such a chain, and so reads the table once, before its first row.
 func (s *statement) queriesAround(table string) (queries []*ast.SelectQuery) {
-	tree := s.tree
-	if tree == nil { // SQLite plans a text before we parse it
-		trees, err := parser.ParseString(s.text)
-		if err != nil || len(trees) == 0 {
-			return nil
-		}
-		tree, _ = trees[0].(*ast.SelectStmt)
-	}
+	tree := s.syntax()
 	if tree == nil || slices.ContainsFunc(nodesIn[*ast.InExpr](tree), comparesRows) {
 		return nil
 	}
@@ -69,6 +62,25 @@ func (s *statement) queriesAround(table string) (queries []*ast.SelectQuery) {
 		}
 	}
 	return nil
+}
+
+// syntax returns the statement's tree, or nil. SQLite plans a text before we parse it.
+func (s *statement) syntax() *ast.SelectStmt {
+	if s.tree != nil {
+		return s.tree
+	}
+	trees, err := parser.ParseString(s.text)
+	if err != nil || len(trees) == 0 {
+		return nil
+	}
+	s.tree, _ = trees[0].(*ast.SelectStmt)
+	return s.tree
+}
+
+// mayCompareRows reports whether SQLite may offer the columns of an IN as equalities.
+func (s *statement) mayCompareRows() bool {
+	tree := s.syntax()
+	return tree == nil || slices.ContainsFunc(nodesIn[*ast.InExpr](tree), comparesRows)
 }
 
 // comparesRows reports whether an IN may have several columns. SQLite then starts a read for each row of its list.

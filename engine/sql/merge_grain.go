@@ -34,9 +34,10 @@ func grainOf(call *ast.FuncCall) (time ast.Expr, g grain) {
 		return nil, 0
 	}
 	switch format, isLiteral := bare(call.Args[0]).(*ast.Literal); {
-	case isLiteral && formatOfDays.MatchString(format.Value):
+	case !isLiteral || format.Kind != ast.LitString:
+	case formatOfDays.MatchString(format.Value):
 		return bare(call.Args[1]), dayGrain
-	case isLiteral && formatOfHours.MatchString(format.Value):
+	case formatOfHours.MatchString(format.Value):
 		return bare(call.Args[1]), hourGrain
 	}
 	return nil, 0

@@ -86,7 +86,7 @@ func drawReport(r *rand.Rand) string {
 			"(customer = 3 or s.id < 200)|exists (select 1 from customers where id = items)")
 	}
 	from, keys := "sales s", "status|status collate nocase|customer|items|items % 2|total|strftime('%m', placed)|customer, status|s.id|"+
-		"date(placed)|strftime('%H', s.placed)|strftime('%M', placed)|date(placed), strftime('%H', placed)|date(placed, '+1 minute')"
+		"date(placed)|strftime('%H', s.placed)|strftime('%M', placed)|date(placed), strftime('%H', placed)|date(placed, '+1 minute')|strftime(x'254d', placed)"
 	if r.IntN(3) == 0 {
 		from = one("sales s join customers c|sales s left join customers c|customers c left join sales s|customers c cross join sales s|" +
 			"customers c full join sales s")

@@ -292,7 +292,7 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 			usable = usable && strings.EqualFold(collation, sqlTypes[kind].collation)
 		}
 		s := t.conn.run.statement
-		if kind == lang.KString && (op == in || op == equal && s.mayCompareRows()) && s.mayCollateList() {
+		if kind == lang.KString && s.mayCollateList() && (op == in || op == equal && s.mayCompareRows()) {
 			continue
 		}
 		if v, err := info.RHSValue(i); err == nil && kind == lang.KString && op != isNull && v.Type() != sqlite3.TEXT {
@@ -303,16 +303,6 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 		}
 	}
 	return list
-}
-
-// mayCompareRows reports whether an IN may have several columns, which SQLite offers as equalities.
-func (s *statement) mayCompareRows() bool {
-	for i := 1; i < len(s.tokens); i++ {
-		if s.tokens[i-1].text == ")" && strings.EqualFold(s.tokens[i].text, "in") {
-			return true
-		}
-	}
-	return false
 }
 
 // mayCollateList reports whether a subquery may give the list of an IN a collation, of which SQLite doesn't tell.

@@ -178,8 +178,12 @@ func TestAListKeepsItsCollation(t *testing.T) {
 }
 
 func TestAWrittenListKeepsItsIndexBesideACollation(t *testing.T) {
-	const text = "select n from numbers where name in ('name7', 'name8') and (name = 'NAME7' collate nocase)"
-	if lines, _, err := numbers(t, 100).query(&Request{Text: text}, Options{MaxRows: 5}); err != nil || len(lines) != 1 {
-		t.Errorf("it finds %v, %v", lines, err)
+	for _, text := range []string{
+		"select n from numbers where name in ('name7', 'name8') and (name = 'NAME7' collate nocase)",
+		"select n from numbers where name = 'name7' and lower(name) in (select 'NAME7' collate nocase)",
+	} {
+		if lines, _, err := numbers(t, 100).query(&Request{Text: text}, Options{MaxRows: 5}); err != nil || len(lines) != 1 {
+			t.Errorf("%s finds %v, %v", text, lines, err)
+		}
 	}
 }
