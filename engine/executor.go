@@ -42,9 +42,10 @@ type executor struct {
 	call        opCall       // of the present item
 	coordinator coordinator.Coordinator
 
-	stale      bool // the present item is a SQL transaction that must be evaluated again
-	trying     bool // it is a dry run on the snapshot of its evaluation
-	rehearsing bool // it has been certified in another history
+	directRun  *program.SQLRun // nil until it is needed
+	stale      bool            // the present item is a SQL transaction that must be evaluated again
+	trying     bool            // it is a dry run on the snapshot of its evaluation
+	rehearsing bool            // it has been certified in another history
 
 	frame   lang.Frame
 	meter   lang.Meter

@@ -24,11 +24,13 @@ const digestBytes = 16
 
 // runSQL runs a SQL transaction on the rows that its caller may write.
 func (e *executor) runSQL(it *entry.Item, prog *program.Program, rows program.State) (result value.Value, abort *program.Abort, err error) {
-	run := program.NewSQLRun(&e.frame, rows, &e.limits, e.markSQL)
 	if prog.IsDirect() {
-		result, abort, err = run.RunDirect(prog, access.Denied)
+		if e.directRun == nil {
+			e.directRun = program.NewSQLRun(&e.frame, nil, &e.limits, nil)
+		}
+		result, abort, err = e.directRun.RunDirect(prog, rows, access.Denied)
 	} else {
-		result, abort, err = e.runEvaluated(it, prog, run)
+		result, abort, err = e.runEvaluated(it, prog, program.NewSQLRun(&e.frame, rows, &e.limits, e.markSQL))
 	}
 	if stale, ok := err.(*program.StaleError); ok {
 		e.stale = true

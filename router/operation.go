@@ -66,7 +66,9 @@ func (rq *Request) fingerprintOfJSON(ignored []string) (entry.Fingerprint, error
 // hashWith returns the fingerprint of the verb, the path and a body.
 func (rq *Request) hashWith(body []byte) entry.Fingerprint {
 	h := sha256.New()
-	fmt.Fprintf(h, "%s %s\n", rq.HTTP.Method(), rq.HTTP.Path())
+	var room [128]byte
+	line := append(append(room[:0], rq.HTTP.Method()...), ' ')
+	h.Write(append(append(line, rq.HTTP.Path()...), '\n'))
 	if strings.Contains(rq.Arg+rq.SubArg, "/") { // the path's normal form is the same for a/b and a//b
 		fmt.Fprintf(h, "%q %q\n", rq.Arg, rq.SubArg)
 	}

@@ -11,9 +11,10 @@ import (
 // errDeclined ends a direct transaction whose result could differ from that of SQLite. A node then evaluates it.
 var errDeclined = &StaleError{Why: "the log has left the statements to a node"}
 
-// RunDirect executes a direct transaction. The error may be a *StaleError. denied returns the abort that an error
-// of the state stands for, or nil.
-func (r *SQLRun) RunDirect(p *Program, denied func(error) *Abort) (value.Value, *Abort, error) {
+// RunDirect executes a direct transaction on a state. It forgets earlier ones, but uses their memory again.
+// The error may be a *StaleError. denied returns the abort that an error of the state stands for, or nil.
+func (r *SQLRun) RunDirect(p *Program, st State, denied func(error) *Abort) (value.Value, *Abort, error) {
+	*r = SQLRun{run: run{f: r.f, st: st, lim: r.lim, fields: r.fields}, given: r.given}
 	results := make([]value.Value, len(p.direct))
 	for i, s := range p.direct {
 		r.Begin(s.table, i)

@@ -194,7 +194,7 @@ func statementResult(changes int, columns value.Value, rows []value.Value) value
 // Begin starts the i-th statement, which writes a table unless that is nil.
 func (r *SQLRun) Begin(t *SQLTable, i int) {
 	if r.at, r.table = StatementStep(i), t; t != nil {
-		r.given = make([]bool, len(t.Columns))
+		r.given = slices.Grow(r.given[:0], len(t.Columns))[:len(t.Columns)] // each row clears it
 	}
 }
 

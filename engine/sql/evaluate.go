@@ -137,6 +137,8 @@ func (p *Pool) compileWrite(compiled *program.Compiled, o Options, text string, 
 	if err := refuseMisread(text); err != nil {
 		return nil, err
 	}
+	text = strings.Clone(text) // it may be a part of its request
+	key.text = text
 	c := &conn{schema: compiled, outline: key.outline, run: &run{Options: o}}
 	w, err := c.compileWrite(text, batched)
 	if err != nil {

@@ -39,6 +39,13 @@ type Batches struct {
 
 // ParseTransaction reads {"id": …, "statements": […], "batches": …}. Its error is a *program.Refusal.
 func ParseTransaction(raw []byte) (*Transaction, error) {
+	if tx := parsePlain(raw); tx != nil {
+		return tx, nil
+	}
+	return parseGeneral(raw)
+}
+
+func parseGeneral(raw []byte) (*Transaction, error) {
 	const form = `send {"id": "…", "statements": [{"sql": "update …", "params": […], "expect_changes": 1}]}`
 	var doc struct {
 		ID         *string `json:"id"`
