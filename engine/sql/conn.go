@@ -178,6 +178,7 @@ func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
 	if len(text) > maxTextBytes {
 		return nil, overLimit("the statement is longer than %d KiB: pass long lists as a parameter, with in (select value from json_each(?))", maxTextBytes>>10)
 	}
+	key.text = strings.Clone(text) // it may be a part of its request
 	c.textBytes += len(text) + len(r.types)
 	s, unknownName, err := c.compile(key, nil)
 	switch {
