@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"strings"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/keyspace"
@@ -33,8 +34,8 @@ func reportedKey(revision uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{keyspace.Parts, 'k'}, revision)
 }
 
-// appliedKey holds the lossKey of each loss with a mark that a repair has applied, one after the other.
-func appliedKey(mark string) []byte { return append([]byte{keyspace.Parts, 'a'}, mark...) }
+// appliedKey holds the lossKey of each loss with an id that a repair has applied, one after the other.
+func appliedKey(mark lossMark) []byte { return append([]byte{keyspace.Parts, 'a'}, mark.id...) }
 
 // appliedRevisions decodes the value of an appliedKey.
 func appliedRevisions(stored []byte) (revisions []uint64) {
@@ -48,25 +49,27 @@ func appliedRevisions(stored []byte) (revisions []uint64) {
 func (e *executor) runLoss(name string) error {
 	var report participant.Report
 	var repair participant.Repair
-	var withdrawn participant.Loss
+	var attempts participant.Attempts
 	switch params := e.frame.Slots[0]; {
 	case name == participant.OpReport && participant.DecodeRequest(params, &report) == nil:
 		return listLosses(overlayRecords{e}, report, e.machine.format)
+	case name == participant.OpList && participant.DecodeRequest(params, &attempts) == nil:
+		return listLosses(overlayRecords{e}, participant.Report{Losses: attempts}, e.machine.format)
 	case name == participant.OpRepair && participant.DecodeRequest(params, &repair) == nil:
 		return e.repairLoss(repair, oncePerID)
 	case name == participant.OpRepairAgain && participant.DecodeRequest(params, &repair) == nil:
 		return e.repairLoss(repair, evenIfRepeated)
-	case name == participant.OpWithdraw && participant.DecodeRequest(params, &withdrawn) == nil:
-		return withdrawLoss(overlayRecords{e}, withdrawn, lossMark(withdrawn, e.machine.format))
-	case name == participant.OpMerge && participant.DecodeRequest(params, &report) == nil && len(report.Losses) == 2:
-		return mergeLosses(overlayRecords{e}, report.Losses[0], report.Losses[1], e.machine.format)
+	case name == participant.OpWithdraw && participant.DecodeRequest(params, &attempts) == nil && len(attempts) == 1:
+		return withdrawLoss(overlayRecords{e}, attempts[0], markOf(attempts[0], e.machine.format))
+	case name == participant.OpMerge && participant.DecodeRequest(params, &attempts) == nil && len(attempts) == 2:
+		return mergeLosses(overlayRecords{e}, attempts[0], attempts[1], e.machine.format)
 	}
 	return partAbort(program.CodeInvalid, "the request is damaged")
 }
 
 func listLosses(records overlayRecords, r participant.Report, format uint32) error {
 	for _, l := range r.Losses {
-		if err := listLoss(records, l, lossMark(l, format)); err != nil {
+		if err := listLoss(records, l, markOf(l, format)); err != nil {
 			return err
 		}
 	}
@@ -80,20 +83,33 @@ func listLosses(records overlayRecords, r participant.Report, format uint32) err
 const anyLoss = "\x01"
 
 // lossMark tells a loss from others with the same revision. An outvoted copy's group has used such revisions twice.
-func lossMark(l participant.Loss, format uint32) string {
+type lossMark struct {
+	id      string // a hash of fixed length, or anyLoss
+	attempt string // empty if the reporter didn't know yet that the group's format takes it
+}
+
+func markOf(l participant.Loss, format uint32) lossMark {
 	if format < FormatTenants {
-		return anyLoss
+		return lossMark{id: anyLoss}
 	}
 	sum := sha256.Sum256(record.AppendTexts(nil, l.Coordinator, l.ID.Key, l.ID.Caller))
-	return string(sum[:16])
+	return lossMark{id: string(sum[:16]), attempt: l.Attempt}
+}
+
+func (m lossMark) encode() []byte { return []byte(m.id + m.attempt) }
+
+// matches compares a mark with a stored one. A mark without an attempt stands for every attempt with its id.
+func (m lossMark) matches(stored []byte) bool {
+	attempt, isSameID := strings.CutPrefix(string(stored), m.id)
+	return isSameID && (attempt == m.attempt || attempt == "" || m.attempt == "")
 }
 
 // placeOf returns the revision under which a loss was reported, or else the one that it would get.
 // If another loss has its own revision, that is the next free one.
-func placeOf(records record.Source, own uint64, mark string) (revision uint64, wasReported bool, err error) {
+func placeOf(records record.Source, own uint64, mark lossMark) (revision uint64, wasReported bool, err error) {
 	for revision = own; ; revision++ {
 		reported, err := records.Get(reportedKey(revision))
-		wasReported = string(reported) == mark || string(reported) == anyLoss && revision == own
+		wasReported = mark.matches(reported) || string(reported) == anyLoss && revision == own
 		if err != nil || wasReported || reported == nil {
 			return revision, wasReported, err
 		}
@@ -101,24 +117,24 @@ func placeOf(records record.Source, own uint64, mark string) (revision uint64, w
 }
 
 // listLoss lists a loss unless it was reported before.
-func listLoss(records overlayRecords, l participant.Loss, mark string) error {
+func listLoss(records overlayRecords, l participant.Loss, mark lossMark) error {
 	revision, wasReported, err := placeOf(records, l.Revision, mark)
 	if wasReported || err != nil {
 		return err
 	}
 	l.Revision = revision
-	records.Set(reportedKey(revision), []byte(mark))
+	records.Set(reportedKey(revision), mark.encode())
 	records.Set(lossKey(revision), participant.Encode(&l))
 	return nil
 }
 
-func withdrawLoss(records overlayRecords, l participant.Loss, mark string) error {
+func withdrawLoss(records overlayRecords, l participant.Loss, mark lossMark) error {
 	revision, fate, err := fateOfLoss(records, l, mark)
 	switch {
 	case err != nil:
 		return err
 	case fate == lossUnreported:
-		records.Set(reportedKey(revision), []byte(mark))
+		records.Set(reportedKey(revision), mark.encode())
 	case fate == lossListed:
 		records.Set(lossKey(revision), nil)
 	}
@@ -126,7 +142,7 @@ func withdrawLoss(records overlayRecords, l participant.Loss, mark string) error
 }
 
 func mergeLosses(records overlayRecords, first, second participant.Loss, format uint32) error {
-	firstMark, secondMark := lossMark(first, format), lossMark(second, format)
+	firstMark, secondMark := markOf(first, format), markOf(second, format)
 	firstPlace, ofFirst, err := fateOfLoss(records, first, firstMark)
 	if err != nil {
 		return err
@@ -155,7 +171,7 @@ const (
 )
 
 // fateOfLoss also returns the loss's place.
-func fateOfLoss(records record.Source, l participant.Loss, mark string) (revision uint64, fate lossFate, err error) {
+func fateOfLoss(records record.Source, l participant.Loss, mark lossMark) (revision uint64, fate lossFate, err error) {
 	revision, wasReported, err := placeOf(records, l.Revision, mark)
 	if !wasReported || err != nil {
 		return revision, lossUnreported, err
@@ -213,7 +229,7 @@ func (e *executor) noteApplied(listed []byte, rule repairRule) error {
 	if err := participant.Decode(listed, &l); err != nil {
 		return err
 	}
-	records, key := overlayRecords{e}, appliedKey(lossMark(l, e.machine.format))
+	records, key := overlayRecords{e}, appliedKey(markOf(l, e.machine.format))
 	earlier, err := records.Get(key)
 	if err != nil {
 		return err
@@ -237,13 +253,13 @@ func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
 
 // WasReported reports whether a loss is listed, or was before its repair.
 func (v *View) WasReported(l participant.Loss) (bool, error) {
-	_, wasReported, err := placeOf(v.Records(), l.Revision, lossMark(l, v.pos.Format))
+	_, wasReported, err := placeOf(v.Records(), l.Revision, markOf(l, v.pos.Format))
 	return wasReported, err
 }
 
 // TimesRepaired returns how many parts with a loss's id repairs have applied. Earlier formats don't remember that.
 func (v *View) TimesRepaired(l participant.Loss) (int, error) {
-	stored, err := v.Records().Get(appliedKey(lossMark(l, v.pos.Format)))
+	stored, err := v.Records().Get(appliedKey(markOf(l, v.pos.Format)))
 	return len(appliedRevisions(stored)), err
 }
 

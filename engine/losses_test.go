@@ -58,7 +58,37 @@ func TestALossOfAnOlderFormatStandsForItsRevision(t *testing.T) {
 	l.wantLosses("third@6", "first@7", "fourth@8")
 }
 
-// The first attempt's revision belongs to another loss, so it takes that of the second attempt.
+func attemptAt(attempt string, revision uint64) participant.Loss {
+	return participant.Loss{Revision: revision, ID: entry.ID{Key: "twice"}, Coordinator: "other", Attempt: attempt}
+}
+
+func TestTwoAttemptsAreEachListedOnce(t *testing.T) {
+	for _, revision := range []uint64{7, 8, 9} { // the first attempt's own, the one that it gets, and the next
+		l := newLab(t, engine.FormatTenants, fenceSchema)
+		l.reportLoss("other", 7)
+		first, second := attemptAt("a", 7), attemptAt("ab", revision)
+		for _, loss := range []participant.Loss{first, second, second, first} {
+			l.must(l.run("", loss.Listing(engine.FormatTenants)))
+		}
+		l.wantLosses("other@7", "twice@8", "twice@9")
+
+		l.must(l.run("", first.Withdrawal()))
+		l.wantLosses("other@7", "twice@9")
+	}
+}
+
+// A reporter may not know yet that the format was raised.
+func TestAnAttemptIsListedOnceWithAndWithoutItsName(t *testing.T) {
+	for _, formats := range [][]uint32{{engine.FormatUpkeep, engine.FormatTenants}, {engine.FormatTenants, engine.FormatUpkeep}} {
+		l := newLab(t, engine.FormatTenants, fenceSchema)
+		for _, format := range formats {
+			l.must(l.run("", attemptAt("a", 7).Listing(format)))
+		}
+		l.wantLosses("twice@7")
+	}
+}
+
+// The first attempt's revision belongs to another loss, so it takes that of the second attempt. Neither has a name.
 func TestAMergeKeepsALossThatStandsForBothAttempts(t *testing.T) {
 	l := newLab(t, engine.FormatTenants, fenceSchema)
 	l.reportLoss("other", 7)

@@ -100,17 +100,18 @@ func (p *partGroup) withdrawOneOfTwo(i int) {
 
 // repairOneIDTwice applies one of two losses with one id. Then it merges them, or applies that too.
 func (p *partGroup) repairOneIDTwice(i int) {
-	first := participant.Loss{Revision: uint64(10*(i+1) + 5), ID: entry.ID{Key: fmt.Sprint("twice", i)}}
-	second := participant.Loss{Revision: first.Revision + 2, ID: first.ID}
-	p.operate(participant.Report{Losses: []participant.Loss{first, second}}.Operation())
-	prepare := func(l participant.Loss) participant.Repair {
-		attempt := fmt.Sprint("repair", l.Revision)
+	first := participant.Loss{Revision: uint64(10*(i+1) + 5), ID: entry.ID{Key: fmt.Sprint("twice", i)}, Attempt: "first"}
+	second := participant.Loss{Revision: first.Revision, ID: first.ID, Attempt: "second"}
+	p.operate(first.Listing(engine.FormatTenants))
+	p.operate(second.Listing(engine.FormatTenants))
+	prepare := func(revision uint64) participant.Repair {
+		attempt := fmt.Sprint("repair", revision)
 		p.expect(p.prepare(attempt, cell("count", 0, 0)), passes)
-		return participant.Repair{Revision: l.Revision, Attempt: attempt}
+		return participant.Repair{Revision: revision, Attempt: attempt}
 	}
-	p.expect(p.operate(prepare(first).Operation()), passes)
+	p.expect(p.operate(prepare(first.Revision).Operation()), passes)
 
-	repair := prepare(second)
+	repair := prepare(first.Revision + 1)
 	p.expect(p.operate(repair.Operation()), participant.CodeIDRepaired)
 	if i%2 == 0 {
 		p.expect(p.operate(repair.Again()), passes)

@@ -45,7 +45,9 @@ func newTwoAttempts(t *testing.T, fate string, change ...func(*node.Config)) two
 }
 
 func (v *revival) list(loss participant.Loss) {
-	v.tell("us", participant.Report{Losses: []participant.Loss{loss}}.Operation())
+	if err := driver.ListLoss(v.t.Context(), v.n1.Groups(), v.us, loss); err != nil {
+		v.t.Fatal(err)
+	}
 }
 
 // applyAll follows the advice for each listed part, and takes no refusal for a failure.

@@ -186,8 +186,7 @@ func TestSlowARevivedCommitStaysListedWhereItsRetryIsAborted(t *testing.T) {
 		v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
 		v.reviveCommit()
 		retry := v.commitRetry("asia")
-		delivered := participant.Report{Losses: []participant.Loss{driver.LossOf(retry, driver.PartsIn(v.us, retry))}}
-		v.tell("us", delivered.Operation())
+		v.list(driver.LossOf(retry, driver.PartsIn(v.us, retry)))
 		v.recover()
 		v.repair("us")
 		v.isPaidOnce("asia")

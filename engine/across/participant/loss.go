@@ -9,20 +9,24 @@ import (
 // The operations that follow a recovery.
 const (
 	OpReport      = "loss.report"
+	OpList        = "loss.list"
 	OpRepair      = "loss.repair"
 	OpRepairAgain = "loss.again"
 	OpWithdraw    = "loss.withdraw"
 	OpMerge       = "loss.merge"
 )
 
-// WithdrawFormat is the first format with Loss.Withdrawal, Merge, Repair.Again and CodeIDRepaired.
+// WithdrawFormat is the first format with Loss.Attempt, Loss.Withdrawal, Merge, Repair.Again and CodeIDRepaired.
 const WithdrawFormat = 9
 
 // LossOperations declares the operations on losses.
 func LossOperations() program.Operations {
 	later := requestType()
 	later.Since = WithdrawFormat
-	return program.Operations{OpReport: requestType(), OpRepair: requestType(), OpRepairAgain: later, OpWithdraw: later, OpMerge: later}
+	return program.Operations{
+		OpReport: requestType(), OpRepair: requestType(),
+		OpList: later, OpRepairAgain: later, OpWithdraw: later, OpMerge: later,
+	}
 }
 
 // CodeRepaired aborts a Repair whose loss is not listed, or no longer.
@@ -40,23 +44,36 @@ type Loss struct {
 	Coordinator string
 	SinceMillis int64
 	Documents   [][]byte // the parts as ordinary transactions
+	// Attempt tells apart two losses with one id and one revision. Only a request of the type Attempts has it.
+	Attempt string
+}
+
+// Listing returns an operation that lists a loss in a group with the given format, unless it has been listed before.
+func (l Loss) Listing(format uint32) program.Typed {
+	if format < WithdrawFormat {
+		return Report{Losses: []Loss{l}}.Operation()
+	}
+	return operation(OpList, &Attempts{l})
 }
 
 // Withdrawal returns an operation that takes a mistaken loss off the list, or keeps it from being listed.
 // Unlike a Repair, it never hits another loss with the same revision.
 func (l Loss) Withdrawal() program.Typed {
 	l.Documents = nil
-	return operation(OpWithdraw, &l)
+	return operation(OpWithdraw, &Attempts{l})
 }
 
 // Merge returns an operation for two attempts of one transaction. If a repair has applied one, it withdraws the other.
 // Otherwise it keeps the first one that is listed. It changes nothing if neither is listed or applied.
 func Merge(first, second Loss) program.Typed {
 	first.Documents, second.Documents = nil, nil
-	return operation(OpMerge, &Report{Losses: []Loss{first, second}})
+	return operation(OpMerge, &Attempts{first, second})
 }
 
-// Report lists losses, unless they have been listed before.
+// Attempts is the request of Loss.Listing, Loss.Withdrawal and Merge.
+type Attempts []Loss
+
+// Report lists losses, unless they have been listed before. It leaves out their attempts, so prefer Loss.Listing.
 type Report struct {
 	Losses []Loss
 	// Searched, if not 0, says that all losses before this incarnation have been reported.
@@ -84,6 +101,13 @@ func (l *Loss) fields(c *record.Codec) {
 	record.Texts(c, &l.Coordinator)
 	record.Numbers(c, &l.SinceMillis)
 	record.List(c, &l.Documents, func(d *[]byte, c *record.Codec) { record.Texts(c, d) })
+}
+
+func (a *Attempts) fields(c *record.Codec) {
+	record.List(c, (*[]Loss)(a), func(l *Loss, c *record.Codec) {
+		l.fields(c)
+		record.Texts(c, &l.Attempt)
+	})
 }
 
 func (r *Report) fields(c *record.Codec) {

@@ -73,19 +73,28 @@ func (d *Driver) reportAborted(ctx context.Context, g coordinator.Group, r *coor
 	if len(loss.Documents) == 0 {
 		return nil
 	}
-	o, err := d.groups.Operate(ctx, g, participant.Report{Losses: []participant.Loss{loss}}.Operation())
-	switch {
-	case err != nil:
+	if err := ListLoss(ctx, d.groups, g, loss); err != nil {
 		return fmt.Errorf("group %s has aborted its part, and has not listed it as missing: %w", g.Name, err)
-	case !o.Committed:
-		return fmt.Errorf("group %s has aborted its part, and has not listed it as missing: %s", g.Name, o.Code)
 	}
 	return nil
 }
 
+// ListLoss lists a loss in a group, unless it has been listed before.
+func ListLoss(ctx context.Context, groups Groups, g coordinator.Group, loss participant.Loss) error {
+	at, err := groups.Position(ctx, g)
+	if err != nil {
+		return err
+	}
+	o, err := groups.Operate(ctx, g, loss.Listing(at.Format))
+	if err == nil && !o.Committed {
+		return errors.New(o.Code)
+	}
+	return err
+}
+
 // LossOf describes some parts of a commit as a loss.
 func LossOf(r *coordinator.Record, lost []coordinator.Part) participant.Loss {
-	loss := participant.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
+	loss := participant.Loss{ID: r.ID, Attempt: r.Attempt, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
 	if len(lost) > 0 {
 		loss.Revision = lost[0].PreparedAt
 	}

@@ -99,12 +99,11 @@ func (rp *Repairer) listRevived(ctx context.Context, g coordinator.Group, retry,
 	if len(loss.Documents) == 0 {
 		return nil
 	}
-	loss.Revision, loss.SinceMillis = preparedAt(g, revived), revived.SinceMillis
-	o, err := rp.Groups.Operate(ctx, g, participant.Report{Losses: []participant.Loss{loss}}.Operation())
-	if err == nil && !o.Committed {
-		err = fmt.Errorf("group %s has not listed the part of %s: %s", g.Name, loss.ID.Key, o.Code)
+	loss.Attempt, loss.Revision, loss.SinceMillis = revived.Attempt, preparedAt(g, revived), revived.SinceMillis
+	if err := driver.ListLoss(ctx, rp.Groups, g, loss); err != nil {
+		return fmt.Errorf("group %s has not listed the part of %s: %w", g.Name, loss.ID.Key, err)
 	}
-	return err
+	return nil
 }
 
 // withdrawLost withdraws an attempt that a group has lost. It does nothing in an earlier format, which could only
@@ -135,11 +134,14 @@ func (rp *Repairer) settleElsewhere(ctx context.Context, retry *coordinator.Reco
 // settleLostRetry leaves one attempt listed in a group that has lost both. In a format without merges, that is the retry.
 func (rp *Repairer) settleLostRetry(ctx context.Context, c *replica.Replica, own coordinator.Group, retry *coordinator.Record) error {
 	revived, err := rp.settleElsewhere(ctx, retry)
-	if revived == nil || preparedAt(own, revived) == preparedAt(own, retry) { // with one revision, they are one loss
+	if revived == nil {
 		return err
 	}
 	if canMerge, err := rp.merge(ctx, own, revived, retry); canMerge || err != nil {
 		return err
+	}
+	if preparedAt(own, revived) == preparedAt(own, retry) { // such a format takes them for one loss
+		return nil
 	}
 	v, err := freshView(ctx, c)
 	if err != nil {

@@ -98,7 +98,7 @@ func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordin
 	}
 	loss := driver.LossOf(r, lost)
 	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
-		_, err = c.Operate(ctx, participant.Report{Losses: []participant.Loss{loss}}.Operation())
+		_, err = c.Operate(ctx, loss.Listing(c.State.Position().Format))
 	}
 	return err
 }
