@@ -200,3 +200,28 @@ func TestSlowTwoAttemptsAreOneLossWhateverTheirRevisions(t *testing.T) {
 		}
 	}
 }
+
+// The group us never searches here, so the search of eu must settle both attempts.
+func TestSlowTwoAttemptsWithOneRevisionAreSettledByAnotherGroup(t *testing.T) {
+	for _, commits := range []bool{false, true} {
+		simulateCase(t, fmt.Sprint("us commits the retry: ", commits), func(t *testing.T) {
+			v := newRevival(t, "asia")
+			v.tell("asia", participant.Decide{Attempt: v.record.Attempt}.Operation())
+			v.reviveCommit()
+			retry := v.prepareRetry()
+			retry.Parts[1].PreparedAt = v.record.Parts[1].PreparedAt
+			v.tell("asia", retry.Decision().Operation())
+			if commits {
+				v.tell("us", retry.Decision().Operation())
+				v.recover()
+			} else {
+				v.tell("us", participant.Decide{Attempt: retry.Attempt}.Operation())
+				v.list(driver.LossOf(retry, driver.PartsIn(v.us, retry)))
+				v.recover()
+				v.repair("us")
+			}
+			v.lacksNothing("in the end")
+			v.isPaidOnce("asia")
+		})
+	}
+}

@@ -37,12 +37,34 @@ func (rp *Repairer) settleRetry(ctx context.Context, retry, revived *coordinator
 		return false, nil
 	}
 	for _, g := range revived.Groups() {
-		if err := rp.withdrawOne(ctx, g, statuses[g], retry, revived); err != nil {
+		status, wasAsked := statuses[g]
+		if !wasAsked {
+			if status, err = rp.deliverAfterReuse(ctx, g, retry, revived); err != nil {
+				return false, err
+			}
+		}
+		if err := rp.withdrawOne(ctx, g, status, retry, revived); err != nil {
 			return false, err
 		}
 	}
 	// Otherwise a search would list the retry there when the receipts of the aborts have expired.
 	return true, rp.withdrawLost(ctx, retry.Coordinator, retry)
+}
+
+// deliverAfterReuse delivers a revived attempt to a group whose retry has no later revision, because it has used revisions again.
+// It leaves out an earlier format, in which withdrawing one attempt could hit the other.
+func (rp *Repairer) deliverAfterReuse(ctx context.Context, g coordinator.Group, retry, revived *coordinator.Record) (participant.Status, error) {
+	if g == revived.Coordinator || retry.FirstPart(g) < 0 {
+		return "", nil
+	}
+	at, err := rp.Groups.Position(ctx, g)
+	switch {
+	case errors.Is(err, driver.ErrGone):
+		return "", nil
+	case err != nil || at.Format < participant.WithdrawFormat:
+		return "", err
+	}
+	return rp.deliverTo(ctx, g, revived)
 }
 
 // withdrawOne chooses by what a group has done with both attempts. Missing may only mean that a receipt has expired.
