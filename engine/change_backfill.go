@@ -29,8 +29,9 @@ const (
 )
 
 // applyBackfill converts, checks and indexes more rows that are older than the change. It is
-// applied on its own, after all earlier entries have been committed.
+// applied on its own, after all earlier entries have been committed, or if ReadyToBackfill.
 func (m *Machine) applyBackfill() error {
+	m.lastBackfill = m.index
 	e, err := m.reader.Backfill()
 	if err != nil {
 		return err
@@ -44,8 +45,9 @@ func (m *Machine) applyBackfill() error {
 	if e.Rows > 0 && e.Rows < backfillRows {
 		left.rows = int(e.Rows)
 	}
+	stored := m.store.Store // it needn't wait for the previous backfill, which has only rows before the cursor
 	for c.look < len(c.what.Look) && left.some() {
-		if err := (builder{c, &m.executor}).backfillTable(m.store, &left); err != nil {
+		if err := (builder{c, &m.executor}).backfillTable(stored, &left); err != nil {
 			return err
 		}
 	}
@@ -82,7 +84,8 @@ func (b builder) backfillTable(stored keyspace.Reader, left *budget) error {
 	for ; ok && left.some(); ok = it.Next() {
 		before := b.exec.written
 		w.meter, w.entries, w.cost = lang.Meter{Limit: program.CostLimit}, 0, 0
-		next, err := w.carried(it.Value())
+		w.memory.Reset()
+		next, err := w.carriedIn(&w.memory, it.Value())
 		if err != nil {
 			return keyspace.Close(it, err)
 		}

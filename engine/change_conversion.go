@@ -44,13 +44,16 @@ type nextRow struct {
 }
 
 // carried returns a stored row as the new schema will show it.
-func (w *watch) carried(stored []byte) (n nextRow, err error) {
+func (w *watch) carried(stored []byte) (nextRow, error) { return w.carriedIn(nil, stored) }
+
+// carriedIn is like carried, but allocates the row in memory, which may be nil.
+func (w *watch) carriedIn(memory *value.Arena, stored []byte) (n nextRow, err error) {
 	if len(w.look.Conversions) > 0 {
 		n.stored, n.failed, err = w.convert(stored)
 		stored = n.stored
 	}
 	if err == nil && n.failed == nil {
-		n.row, _, err = keyspace.DecodeRow(stored, w.look.Table)
+		n.row, _, err = keyspace.DecodeRowIn(memory, stored, w.look.Table)
 	}
 	if err != nil {
 		return n, fmt.Errorf("row of table %s is damaged: %w", w.look.Table.Name, err)

@@ -24,6 +24,11 @@ type watch struct {
 	entries uint64         // cost of index entries, which is not in meter
 	filters []dedup.Filter // parallel to the new indexes; they avoid most look-ups in unique ones
 	converter
+
+	// These are reused for each row.
+	memory value.Arena
+	tuple  []value.Value
+	entry  []byte
 }
 
 func newWatch(look *schema.Look, present *schema.Table) *watch {
@@ -219,7 +224,8 @@ func (b builder) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 		return next.failed, nil
 	}
 	row := next.row
-	tuple := w.look.Table.KeyOf(nil, row)
+	w.tuple = w.look.Table.KeyOf(w.tuple[:0], row)
+	tuple := w.tuple
 	if v := w.check(tuple, row); v != nil {
 		return v, nil
 	}
@@ -231,7 +237,8 @@ func (b builder) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 		if !x.Has(row) {
 			continue
 		}
-		k := keyspace.AppendIndexKey(nil, x, tuple, row)
+		w.entry = keyspace.AppendIndexKey(w.entry[:0], x, tuple, row)
+		k := w.entry
 		if v := w.tooLong(x, tuple, k); v != nil {
 			return v, nil
 		}

@@ -48,24 +48,40 @@ func (m *Machine) Commit() ([]Applied, error) {
 		return nil, fmt.Errorf("commit the writes up to entry %d: %w", m.index, err)
 	}
 	m.batch.Reset()
-	if m.change != nil && m.change.rows < filteredRows {
-		if err := m.change.warmFilters(m.store); err != nil {
-			return nil, fmt.Errorf("read the entries of a new index: %w", err)
-		}
+	if err := m.warmChange(); err != nil {
+		return nil, err
 	}
 	m.settle()
 	m.rows.Evict()
 	return m.Answers(), nil
 }
 
+func (m *Machine) warmChange() error {
+	if m.change == nil || m.change.rows >= filteredRows {
+		return nil
+	}
+	if err := m.change.warmFilters(m.store); err != nil {
+		return fmt.Errorf("read the entries of a new index: %w", err)
+	}
+	return nil
+}
+
+// ReadyToBackfill reports whether a backfill may follow without a Commit, because at most
+// the previous one is still being committed.
+func (m *Machine) ReadyToBackfill() bool { return !m.dirty && m.index == m.lastBackfill }
+
 // CommitAsync begins a Commit that runs while the next entries are applied. The next
-// commit waits for it and returns its error. With only one core it does nothing and
-// returns false.
+// commit waits for it and returns its error. It does that after a backfill, and with several
+// cores unless a schema change is in progress. Otherwise it does nothing and returns false.
 func (m *Machine) CommitAsync() (bool, error) {
-	if len(m.speculation.workers) == 0 || m.change != nil {
+	afterBackfill := m.index == m.lastBackfill
+	if !afterBackfill && (len(m.speculation.workers) == 0 || m.change != nil) {
 		return false, nil
 	}
 	if err := m.Wait(); err != nil {
+		return false, err
+	}
+	if err := m.warmChange(); err != nil {
 		return false, err
 	}
 	m.rows.Evict() // the rows of the previous commit may be evicted now

@@ -103,6 +103,8 @@ type Machine struct {
 	applied []Applied
 	dirty   bool // there is something to commit
 
+	lastBackfill uint64 // the index of its entry
+
 	// Buffers for the entry that is being applied.
 	reader      entry.Reader
 	items       []entry.Item

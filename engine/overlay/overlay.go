@@ -260,6 +260,7 @@ func (o *Overlay) Flush(b keyspace.Batch) {
 func (o *Overlay) Settle() {
 	clear(o.entries)
 	o.dirtyEntries = o.dirtyEntries[:0]
+	o.entryJournal = o.entryJournal[:0] // a backfill writes entries outside of any item
 	o.sorted = sortedOverlay{}
 }
 

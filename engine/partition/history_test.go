@@ -173,7 +173,9 @@ func (h *history) steps(text string, change uint64) {
 	}
 	begin()
 	for step := range uint64(accounts / 4) {
-		h.batch(1 + h.rng.IntN(6))
+		if h.rng.IntN(3) > 0 { // otherwise a step overlaps the commit of the one before
+			h.batch(1 + h.rng.IntN(6))
+		}
 		for again := h.rng.IntN(4); again < 4; again += 2 {
 			h.log(entry.Encode(&entry.Backfill{Origin: h.origin(), TimeMillis: h.now, Change: change, Step: step, Rows: 4 + uint64(h.rng.IntN(6))}))
 		}

@@ -222,9 +222,10 @@ func (p *Partition) apply(e entry.Raw, last bool) ([]engine.Applied, error) {
 	if p.machine.Fault() != nil {
 		return p.applyHalted(e)
 	}
-	alone := commitsAlone(entry.KindOf(e.Cmd))
+	kind := entry.KindOf(e.Cmd)
+	alone, isBackfill := commitsAlone(kind), kind == entry.KindBackfill
 	var before []engine.Applied
-	if alone {
+	if continuesBackfill := isBackfill && p.machine.ReadyToBackfill(); alone && !continuesBackfill {
 		var err error
 		if before, err = p.commit(); err != nil {
 			return nil, err
@@ -238,6 +239,12 @@ func (p *Partition) apply(e entry.Raw, last bool) ([]engine.Applied, error) {
 	}
 	if j := p.machine.Judged(); held && j.Held == nil {
 		p.checkpoints.outdateOthers(j.Last.Checkpoint) // before anyone can see that the hold has ended
+	}
+	if isBackfill { // its commit overlaps the next step
+		p.uncommittedEntries.add(e)
+		p.due = true
+		p.publish()
+		return append(before, p.machine.Answers()...), nil
 	}
 	if alone || last && p.readRecently() {
 		done, err := p.commit()
@@ -294,7 +301,7 @@ func (p *Partition) commit() ([]engine.Applied, error) {
 	return done, p.machine.Warm()
 }
 
-// commitAsync commits while nobody waits. With several cores, the commit runs while the
+// commitAsync commits while nobody waits. If the machine agrees, the commit runs while the
 // next entries are executed. uncommitted stays set, so that readers wait for its end.
 func (p *Partition) commitAsync() error {
 	behind, err := p.machine.CommitAsync()
