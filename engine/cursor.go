@@ -352,6 +352,21 @@ func (c *Cursor) Value(column int) (v value.Value, err error) {
 	return v, err
 }
 
+// Row returns the whole present row. It may be allocated in memory, which may be nil.
+func (c *Cursor) Row(memory *value.Arena) (value.Value, error) {
+	if c.visible != nil {
+		return c.row, nil
+	}
+	if err := c.load(); err != nil {
+		return value.Value{}, err
+	}
+	row, _, err := keyspace.DecodeRowIn(memory, c.raw, c.table)
+	if err != nil {
+		return row, c.damaged(err)
+	}
+	return row, nil
+}
+
 // AppendValue appends the binary form of Value, if possible without decoding it.
 func (c *Cursor) AppendValue(dst []byte, column int) ([]byte, error) {
 	if encoded := c.Encoded(column); encoded != nil {

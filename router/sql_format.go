@@ -113,7 +113,8 @@ func appendArray(dst []byte, row []value.Value) []byte {
 func appendObject(dst []byte, row []value.Value, columns []sql.Column) []byte {
 	dst = append(dst, '{')
 	for i, v := range row {
-		dst = value.AppendJSON(append(value.AppendJSONString(comma(dst, i), columns[i].Name), ':'), v)
+		dst = append(append(comma(dst, i), '"'), columns[i].Name...) // a table's columns need no escapes
+		dst = value.AppendJSON(append(dst, '"', ':'), v)
 	}
 	return append(dst, '}')
 }

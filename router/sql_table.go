@@ -2,14 +2,13 @@ package router
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine"
+	"lockstep/engine/keys"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/sql"
@@ -51,15 +50,19 @@ func (q *sqlRequest) checkFormat() *api.Problem {
 
 // tableRows reads the rows of a table that the caller may see.
 type tableRows struct {
-	pull    func() (value.Value, bool)
-	stop    func()
-	visible engine.RowFilter // nil: all rows
-	poll    func(cost uint64) error
+	table  *schema.Table
+	cursor *engine.Cursor
+	memory value.Arena // of the present row
+	poll   func(cost uint64) error
+
+	// keyPrefix is the part of the prefix that follows a unique index's columns. No range can express it.
+	keyPrefix []value.Value
 
 	fields  []int // by column: its position in a row
 	columns []sql.Column
 	values  []value.Value
 	read    uint64
+	begun   bool
 	err     error
 }
 
@@ -77,12 +80,14 @@ func (st *statement) openTable() (resultRows, error) {
 	if err != nil {
 		return nil, &program.Refusal{Status: fasthttp.StatusBadRequest, Code: program.CodeMalformed, Detail: err.Error()}
 	}
-	r := &tableRows{visible: visible, poll: st.poll}
+	r := &tableRows{table: t, poll: st.poll}
 	r.selectColumns(t, st.format == tableLines)
-	r.pull, r.stop = iter.Pull(func(yield func(value.Value) bool) {
-		err := view.Scan(t, &span, yield)
-		r.err = cmp.Or(r.err, err)
-	})
+	if x := span.Index; x != nil && x.Unique && len(span.Prefix) > len(x.Columns) {
+		span.Prefix, r.keyPrefix = span.Prefix[:len(x.Columns)], span.Prefix[len(x.Columns):]
+	}
+	r.cursor = view.Cursor(t, span.Index, visible, r.countRow)
+	r.cursor.ReadAhead(st.isIdle)
+	r.err = r.cursor.Start(&engine.Range{Equal: span.Prefix}, false)
 	return r, nil
 }
 
@@ -109,19 +114,18 @@ func (r *tableRows) selectColumns(t *schema.Table, asJSON bool) {
 	r.values = make([]value.Value, len(r.fields))
 }
 
+func (r *tableRows) countRow() error {
+	if r.read++; r.read%tablePollRows != 0 {
+		return nil
+	}
+	return r.poll(r.Cost())
+}
+
 func (r *tableRows) Next() bool {
-	for r.err == nil {
-		row, ok := r.pull()
-		if !ok {
-			break
-		}
-		if r.read++; r.read%tablePollRows == 0 {
-			r.err = r.poll(r.Cost())
-		}
-		if r.err == nil && r.visible != nil {
-			ok, r.err = r.visible(row)
-		}
-		if ok && r.err == nil {
+	for r.advance() {
+		var row value.Value
+		r.memory.Reset()
+		if row, r.err = r.cursor.Row(&r.memory); r.err == nil && r.hasKeyPrefix(row) {
 			for i, field := range r.fields {
 				r.values[i] = row.Field(field)
 			}
@@ -131,8 +135,21 @@ func (r *tableRows) Next() bool {
 	return false
 }
 
+func (r *tableRows) advance() bool {
+	if r.err == nil && r.begun && r.cursor.Valid() {
+		r.err = r.cursor.Next()
+	}
+	r.begun = true
+	return r.err == nil && r.cursor.Valid()
+}
+
+func (r *tableRows) hasKeyPrefix(row value.Value) bool {
+	return r.keyPrefix == nil ||
+		bytes.HasPrefix(keys.AppendTuple(nil, r.table.KeyOf(nil, row)), keys.AppendTuple(nil, r.keyPrefix))
+}
+
 func (r *tableRows) Values() []value.Value { return r.values }
 func (r *tableRows) Columns() []sql.Column { return r.columns }
 func (r *tableRows) Cost() uint64          { return pageCost + rowCost*r.read }
 func (r *tableRows) Err() error            { return r.err }
-func (r *tableRows) Close()                { r.stop() }
+func (r *tableRows) Close()                { _ = r.cursor.Close() } // Next has returned its error

@@ -18,9 +18,17 @@ func Finish(dst []byte, start int, escape bool) []byte {
 	return append(append(append(dst[:start], '"'), field...), '"')
 }
 
+// isSpecial says which bytes are quoted wherever they are.
+var isSpecial = func() (table [256]bool) {
+	for b := range table {
+		table[b] = b < ' ' || b == '"' || b == ',' || b == ';' || b == '|'
+	}
+	return table
+}()
+
 func needsQuotes(text []byte) bool {
 	for _, b := range text {
-		if b < ' ' || b == '"' || b == ',' || b == ';' || b == '|' {
+		if isSpecial[b] {
 			return true
 		}
 	}

@@ -1,13 +1,10 @@
 package exporter
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/router/outline"
 )
@@ -85,51 +82,4 @@ func (t *Table) place(row []cell, i int) string {
 		key = append(key, fmt.Sprintf("%s=%.60s", name, row[k].json))
 	}
 	return fmt.Sprintf("row %s, column %s", strings.Join(key, " "), t.columns[i].Name)
-}
-
-// splitter splits rows into cells. It reuses their memory.
-type splitter struct {
-	decoder jsontext.Decoder
-	input   bytes.Buffer
-	cells   []cell
-	texts   []byte
-}
-
-func (s *splitter) split(t *Table, row []byte) ([]cell, error) {
-	s.input, s.cells, s.texts = *bytes.NewBuffer(row), s.cells[:0], s.texts[:0]
-	s.decoder.Reset(&s.input, jsontext.AllowDuplicateNames(true)) // faster; member checks the names
-	_, err := s.decoder.ReadToken()
-	ok := err == nil && s.member(row, "_revision") != nil
-	for _, col := range t.columns {
-		v := s.member(row, col.Name)
-		if ok = ok && v != nil; !ok {
-			break
-		}
-		c := cell{v, v}
-		if start := len(s.texts); v[0] == '"' && col.Type != "json" {
-			s.texts, _ = jsontext.AppendUnquote(s.texts, v) // the decoder has checked it
-			c.text = s.texts[start:]
-		}
-		s.cells = append(s.cells, c)
-	}
-	for _, name := range t.oldColumns {
-		ok = ok && s.member(row, name) != nil
-	}
-	if !ok || s.decoder.PeekKind() != '}' {
-		return nil, fmt.Errorf("a row doesn't match the schema: %.200s", row)
-	}
-	return s.cells, nil
-}
-
-// member returns the value of the next member, or nil if that has another name.
-func (s *splitter) member(row []byte, name string) []byte {
-	if got, err := s.decoder.ReadValue(); err != nil || string(bytes.Trim(got, `"`)) != name {
-		return nil
-	}
-	v, err := s.decoder.ReadValue()
-	if err != nil {
-		return nil
-	}
-	end := int(s.decoder.InputOffset())
-	return row[end-len(v) : end] // v is valid only until the next read
 }
