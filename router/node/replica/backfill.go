@@ -97,6 +97,7 @@ func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus, hurries bool)
 	if hurries && v.Outcome.Committed { // otherwise the step waits for something
 		return 0
 	}
+	_ = c.State.Settle() // the step's commit takes time too; the partition reports its failure
 	return min(max(time.Since(began), minChangePause), maxChangePause)
 }
 
