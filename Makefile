@@ -79,6 +79,7 @@ BULK_TESTS := TestSlowPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|
 RACE_TEST := CGO_ENABLED=1 go test -race -short -vet=off -timeout 30m
 race-check:
 	$(RACE_TEST) -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./engine/dedup ./engine/feed ./engine/overlay ./router ./router/order ./router/routes/... ./router/client ./router/tasks/... ./router/mirror
+	$(RACE_TEST) -run '$(or $(RUN),^TestReadingAhead)' ./engine/sql
 	$(RACE_TEST) -run '$(RUN)' -skip '^TestSlow' ./router/node/...
 	$(RACE_TEST) -run '$(or $(RUN),^TestSlowAMirrorIsATask$$)' ./router/node
 
