@@ -46,8 +46,8 @@ func (m *Machine) Apply(raw entry.Raw) (err error) {
 	if raw.Index <= m.index {
 		return fmt.Errorf("%w: entry %d came after entry %d", ErrInternal, raw.Index, m.index)
 	}
-	if m.index == m.lastBackfill && entry.KindOf(raw.Cmd) != entry.KindBackfill {
-		m.store.wait() // that commit may have converted rows, which the feed reads without waiting
+	if entry.KindOf(raw.Cmd) != entry.KindBackfill {
+		m.awaitBackfill()
 	}
 	m.index, m.dirty = raw.Index, true
 	if len(raw.Cmd) == 0 {

@@ -57,10 +57,21 @@ func (m *Machine) applyBackfill() error {
 	case c.look == len(c.what.Look):
 		c.phase = PhaseBuilt
 	}
+	if left.waits { // the next step reads a row again that this one may have converted
+		m.lastBackfill = 0
+	}
 	c.step++
 	c.dirty = true
 	m.answerStep(e.Origin, !left.waits)
 	return nil
+}
+
+// awaitBackfill waits for the commit of a backfill. That may have converted rows, which the feed reads without waiting.
+func (m *Machine) awaitBackfill() {
+	if m.index == m.lastBackfill {
+		m.store.wait()
+	}
+	m.lastBackfill = 0 // a rehearsal executes transactions without a new index
 }
 
 // budget is the rest of a backfill's limits.

@@ -17,6 +17,7 @@ import (
 //
 // The reply StaleSchema means that the item does not fit the present schema.
 func (m *Machine) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, nowMillis int64) (v outcome.Reply, err error) {
+	m.awaitBackfill()
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: transaction %s: %v", ErrInternal, it.ID, r)

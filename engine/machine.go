@@ -103,7 +103,7 @@ type Machine struct {
 	applied []Applied
 	dirty   bool // there is something to commit
 
-	lastBackfill uint64 // the index of its entry
+	lastBackfill uint64 // the index of its entry, if the next one may overlap its commit
 
 	// Buffers for the entry that is being applied.
 	reader      entry.Reader
