@@ -28,7 +28,8 @@ type DraftOptions struct {
 // collects the writes. Those run on a scratch state only if something reads them, so values that the engine
 // gives to rows, such as the numbers of sequences, usually cause no conflict. It checks no rights, because the log does.
 //
-// After an error from Read, Flush or End, only Typed may be called. It is not safe for concurrent use.
+// After an error from Flush or End, only Typed may be called. After one from Read, Read may be called too.
+// It is not safe for concurrent use.
 type Draft struct {
 	DraftOptions
 	base, view *View
@@ -41,8 +42,9 @@ type Draft struct {
 	ev         program.Evaluation
 	statements []*draftStatement
 	atLimit    bool
-	applied    int // statements that the scratch state has in full
-	rows, size int // of all writes and results
+	readErr    error // of Read, whose callers may go on
+	applied    int   // statements that the scratch state has in full
+	rows, size int   // of all writes and results
 
 	scratch  *executor // nil until it is needed
 	run      *program.SQLRun
@@ -121,7 +123,16 @@ func (d *Draft) place(t *schema.Table) int {
 }
 
 // Read prepares the view for reads of a table. With own, they may see the writes of the present statement.
+//
+// Its first error is final. A statement also asks for tables just to word a hint, and then ignores the errors.
 func (d *Draft) Read(t *schema.Table, own bool) error {
+	if d.readErr == nil {
+		d.readErr = d.flushWritesOf(t, own)
+	}
+	return d.readErr
+}
+
+func (d *Draft) flushWritesOf(t *schema.Table, own bool) error {
 	for i, s := range d.statements {
 		if (s.ended || own) && slices.Contains(s.reach, t) && (s.before != nil || len(s.pending) > 0) {
 			if !slices.Contains(s.seen, t) {
@@ -311,6 +322,7 @@ func Again() program.Typed { return (&program.Evaluation{Open: true}).Typed() }
 // any. An abort is logged with the reads that led to it, because another attempt may yet commit.
 func (d *Draft) Typed(failed error) (program.Typed, error) {
 	ev := &d.ev
+	failed = cmp.Or(d.readErr, failed)
 	abort, aborted := errors.AsType[*program.Abort](failed)
 	if aborted && !ev.Open {
 		abort = &program.Abort{Code: abort.Code, Step: cmp.Or(abort.Step, d.Step()), Message: abort.Message}
