@@ -318,27 +318,25 @@ var directCallers = access.Table{
 }
 
 // guardedGroup is a group that takes requests as a node does.
-type guardedGroup struct {
-	*group
-	judge *access.Judge
-}
+type guardedGroup struct{ *group }
 
-func newGuardedGroup(t *testing.T) guardedGroup {
+func newGuardedGroup(t *testing.T) *guardedGroup {
 	g := newGroup(t, directSchema)
 	g.log(entry.Encode(&entry.Access{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, TimeMillis: 1, Version: 1, Table: directCallers.Append(nil)}))
-	return guardedGroup{g, access.NewJudge(&directCallers, g.view.Compiled(), g.view.Compiled().Env().Plain(), true).WithUpkeep(true)}
+	return &guardedGroup{g}
 }
 
-func (g guardedGroup) logAs(id entry.ID, t program.Typed) outcome.Reply {
+func (g *guardedGroup) logAs(id entry.ID, t program.Typed) outcome.Reply {
 	item := entry.Item{ID: id, Token: g.who.Token, Proc: -1, Params: t.Params, Source: t.Source}
 	b := entry.Batch{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, TimeMillis: g.nowMillis, SchemaVersion: g.view.Compiled().Version}
 	b.Items = []entry.Item{item}
 	return g.log(entry.AppendBatch(nil, &b))[0]
 }
 
-func (g guardedGroup) evaluateAs(id entry.ID, body []byte) string {
+func (g *guardedGroup) evaluateAs(id entry.ID, body []byte) string {
+	judge := access.NewJudge(&directCallers, g.view.Compiled(), g.view.Compiled().Env().Plain(), true).WithUpkeep(true)
 	visible := func(t *schema.Table) (engine.RowFilter, error) {
-		pass, abort := g.judge.Read(g.who, g.nowMillis, t, &lang.Meter{Limit: program.CostLimit})
+		pass, abort := judge.Read(g.who, g.nowMillis, t, &lang.Meter{Limit: program.CostLimit})
 		if abort != nil {
 			g.Fatal(abort)
 		}
@@ -353,7 +351,7 @@ func (g guardedGroup) evaluateAs(id entry.ID, body []byte) string {
 	return describe(g.logAs(id, done.Typed))
 }
 
-func (g guardedGroup) contents() (all []string) {
+func (g *guardedGroup) contents() (all []string) {
 	g.view.ExpectTime(g.nowMillis)
 	for _, t := range g.view.Compiled().Tables {
 		rows, _, err := g.query(&Request{Text: "select *, _revision from " + t.Name}, Options{})
@@ -369,37 +367,67 @@ func TestDirectWritesEqualEvaluatedOnes(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed+*writeSeed), func(t *testing.T) { comparePaths(t, seed+*writeSeed, tally) })
 	}
 	t.Log(tally)
-	if !t.Failed() && (tally["declined"] == 0 || 10*tally["changed rows"] < tally["requests"] || tally["forbidden"] == 0) {
+	if !t.Failed() && 10*tally["changed rows"] < tally["requests"] {
 		t.Error("too few direct transactions reach their rows")
 	}
+	for _, what := range []string{"declined", "forbidden", "held", "during a change", "forks"} {
+		if !t.Failed() && tally[what] == 0 {
+			t.Errorf("no case counts as %q", what)
+		}
+	}
+}
+
+// sendDirect returns how a request has ended, or nothing if a node must evaluate it. held means that it waits for a hold.
+func (g *guardedGroup) sendDirect(id entry.ID, body []byte, tally map[string]int) (said string, held bool) {
+	d := g.direct(body)
+	if d == nil {
+		return "", false
+	}
+	switch reply := g.logAs(id, d.Typed); {
+	case reply.Kind == outcome.Executed:
+		said = describe(reply)
+		tally[reply.Outcome.Code]++
+		tally["changed rows"] += strings.Count(said, `"changes":1`)
+	case reply.Outcome.Code == outcome.CodeStale:
+		tally["declined"]++
+	case reply.Outcome.Code == outcome.CodeHeld:
+		tally["held"]++
+		return "", true
+	default:
+		g.Fatalf("%s: %+v", body, reply)
+	}
+	return said, false
 }
 
 func comparePaths(t *testing.T, seed uint64, tally map[string]int) {
 	a, fast, slow := directAuthor{Rand: rand.New(rand.NewPCG(seed, 83))}, newGuardedGroup(t), newGuardedGroup(t)
+	both := twins{Rand: rand.New(rand.NewPCG(seed, 84)), groups: [2]*guardedGroup{fast, slow}, tally: tally}
 	for i := range 300 {
+		both.wait(1)
+		both.maybeHappen()
 		caller := directCallers.Callers[min(a.IntN(4), 2)]
-		fast.who, fast.nowMillis = access.Who{Name: caller.Name, Token: caller.ID}, int64(i+1)
-		slow.who, slow.nowMillis = fast.who, fast.nowMillis
+		who := access.Who{Name: caller.Name, Token: caller.ID}
 		id, body := entry.ID{Caller: caller.Name, Key: fmt.Sprint("t", i)}, a.transaction(fast.view.Compiled())
 
-		got := ""
 		tally["requests"]++
-		if d := fast.direct(body); d != nil {
-			switch reply := fast.logAs(id, d.Typed); {
-			case reply.Kind == outcome.Executed:
-				got = describe(reply)
-				tally[reply.Outcome.Code]++
-				tally["changed rows"] += strings.Count(got, `"changes":1`)
-			case reply.Outcome.Code == outcome.CodeStale:
-				tally["declined"]++
-			default:
-				t.Fatalf("%s: %+v", body, reply)
-			}
+		fast.who = who
+		got, held := fast.sendDirect(id, body, tally)
+		if held {
+			both.release()
+			fast.who = who
+			got, _ = fast.sendDirect(id, body, tally)
 		}
 		if got == "" {
 			got = fast.evaluateAs(id, body)
 		}
-		if want := slow.evaluateAs(id, body); got != want {
+		slow.who = who
+		want := slow.evaluateAs(id, body)
+		// An evaluation waits for the rows of all statements, but a direct write may abort before it reaches the held one.
+		if strings.HasPrefix(got, "aborted") && strings.Contains(want, "a transaction across groups holds") {
+			want, _ = slow.sendDirect(id, body, map[string]int{})
+			both.wait(1000)
+		}
+		if got != want {
 			t.Fatalf("%s sends %s\n got %s\nwant %s\nrows %s", caller.Name, body, got, want, slow.contents())
 		}
 		if got, want := fast.contents(), slow.contents(); !slices.Equal(got, want) {

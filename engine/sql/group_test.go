@@ -68,15 +68,19 @@ func newGroup(t testing.TB, document string) *group {
 	return g
 }
 
-func (g *group) setSchema(document string) {
+func (g *group) storedSchema(document string) []byte {
 	doc, problems := zones.ParseSchema([]byte(document))
 	if problems != nil {
 		g.Fatal(problems)
 	}
-	stored := doc.Canonical()
 	if len(doc.Zones()) > 0 || strings.HasPrefix(document, "# ordered") {
-		stored = doc.Stored()
+		return doc.Stored()
 	}
+	return doc.Canonical()
+}
+
+func (g *group) setSchema(document string) {
+	stored := g.storedSchema(document)
 	g.apply(entry.Encode(&entry.Schema{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Document: stored, TimeMillis: 1}))
 }
 
