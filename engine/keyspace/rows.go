@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"fmt"
-	"slices"
 
 	"lockstep/engine/keys"
 	"lockstep/engine/rows"
@@ -71,14 +70,31 @@ func DecodeRow(raw []byte, t *schema.Table) (value.Value, uint64, error) {
 
 // DecodeRowIn is like DecodeRow, but allocates the row in memory, which may be nil.
 func DecodeRowIn(memory *value.Arena, raw []byte, t *schema.Table) (value.Value, uint64, error) {
-	var few [16]value.Value
-	vals := slices.Grow(few[:0], len(t.Stored))[:len(t.Stored)]
+	// The room is on the stack. It has two sizes, because clearing it takes time.
+	switch need := len(t.Stored) + len(t.Columns) + 1; {
+	case need <= narrowRoom:
+		var room [narrowRoom]value.Value
+		return decodeRow(memory, raw, t, room[:need])
+	case need <= wideRoom:
+		var room [wideRoom]value.Value
+		return decodeRow(memory, raw, t, room[:need])
+	default:
+		return decodeRow(memory, raw, t, make([]value.Value, need))
+	}
+}
+
+// These are numbers of values, of which each column needs two.
+const (
+	narrowRoom = 32
+	wideRoom   = 96
+)
+
+func decodeRow(memory *value.Arena, raw []byte, t *schema.Table, room []value.Value) (value.Value, uint64, error) {
+	vals, fields := room[:len(t.Stored)], room[len(t.Stored):]
 	rev, err := rows.Decode(raw, t.StoredIDs, t.Fills, vals)
 	if err != nil {
 		return value.Value{}, 0, err
 	}
-	var room [16]value.Value
-	fields := slices.Grow(room[:0], len(t.Columns)+1)[:len(t.Columns)+1]
 	for i, c := range t.Stored {
 		fields[c] = vals[i]
 	}
