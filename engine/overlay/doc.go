@@ -14,7 +14,7 @@
 // undone together with the rows, but they are not cached.
 //
 // A scan merges the changes with the store (scan.go). It remembers ranges in which the store has only
-// deleted keys (gaps.go).
+// deleted keys (gaps.go). Inserts remember the empty ranges in which new rows arrive (tails.go).
 //
 // A commit is Flush, then Settle once the batch is complete, then Evict once the store has it.
 //

@@ -66,7 +66,8 @@ type Overlay struct {
 	dirtyEntries []*entrySlot
 
 	sorted sortedOverlay
-	gaps   gaps // in the store
+	gaps   gaps  // in the store
+	tails  tails // in the store
 
 	iterators iterators
 
@@ -241,6 +242,9 @@ func (o *Overlay) Flush(b keyspace.Batch) {
 	o.takeDirty(func(key, row []byte) {
 		if len(row) > 0 && len(o.gaps.list) > 0 {
 			o.gaps.written(string(key))
+		}
+		if len(row) > 0 {
+			o.tails.written(key)
 		}
 		keyspace.Put(b, key, row, len(row) > 0)
 	})

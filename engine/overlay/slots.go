@@ -124,7 +124,7 @@ func (o *Overlay) load(t *schema.Table, key []byte) (*Slot, error) {
 		s.Stored = cache.record(s.place).row()
 		exists = len(s.Stored) > 0
 	} else {
-		raw, ok, err := o.rows.Get(key, o.buf[:0])
+		raw, ok, err := o.readStored(key)
 		if err != nil {
 			return nil, err
 		}
@@ -187,6 +187,9 @@ func (o *Overlay) Release() {
 
 // keyBytesOf returns the bytes of a key without a copy. They must not be changed.
 func keyBytesOf(key string) []byte { return unsafe.Slice(unsafe.StringData(key), len(key)) }
+
+// keyTextOf returns a key as a string without a copy. It must not be kept.
+func keyTextOf(key []byte) string { return unsafe.String(unsafe.SliceData(key), len(key)) }
 
 // largeRow is the stored size from which on it pays to keep a row decoded.
 const largeRow = 512

@@ -1,0 +1,112 @@
+package overlay
+
+import (
+	"github.com/tidwall/btree"
+
+	"lockstep/engine/keyspace"
+)
+
+// tails remembers the ranges of keys in which new rows arrive, such as that after a customer's last order.
+// The store has no row there, so an insert needs no look-up. Tails affect only speed, never a result.
+//
+// To find a tail costs several look-ups, and random keys never use it again. So each table pays for that with credit,
+// which it earns slowly by look-ups of absent rows, and fast by those that a tail has saved.
+type tails struct {
+	lows   btree.Map[string, string] // by the end of each tail, which is exclusive
+	bytes  int
+	credit map[[keyspace.PrefixBytes]byte]int // by table
+}
+
+// These amounts are credit. A search for a tail also pays one for each deleted key that it passes.
+const (
+	creditForLookup = 1
+	creditForSaving = 16
+	tailPrice       = 64
+	maxCredit       = 64 * tailPrice
+)
+
+const (
+	tailBytes      = 64 // besides its keys
+	cacheBytesPart = 64 // tails may use this part of the limit of the cache, in addition to it
+)
+
+// containing returns the end of the tail that has a key. Tails may overlap, so only the one with the next end
+// counts. No tail is forgotten alone, or a later one would again count for keys that it knows nothing about.
+func (t *tails) containing(key []byte) (high string, found bool) {
+	if t.lows.Len() == 0 {
+		return "", false
+	}
+	t.lows.Ascend(keyTextOf(key), func(end, low string) bool {
+		if end == string(key) {
+			return true
+		}
+		high, found = end, low <= string(key)
+		return false
+	})
+	return high, found
+}
+
+// written shortens a tail, because the store is about to have a key.
+func (t *tails) written(key []byte) {
+	if high, found := t.containing(key); found {
+		t.set(string(key)+"\x00", high)
+	}
+}
+
+func (t *tails) set(low, high string) {
+	if before, replaced := t.lows.Set(high, low); replaced {
+		t.bytes += len(low) - len(before)
+	} else {
+		t.bytes += tailBytes + len(low) + len(high)
+	}
+}
+
+// earn changes the credit of a key's table, and returns it.
+func (t *tails) earn(key []byte, amount int) int {
+	if t.credit == nil {
+		t.credit = map[[keyspace.PrefixBytes]byte]int{}
+	}
+	table := [keyspace.PrefixBytes]byte(key)
+	credit := min(t.credit[table]+amount, maxCredit)
+	t.credit[table] = credit
+	return credit
+}
+
+// readStored returns a row that is not in the cache. It is valid until the next call.
+func (o *Overlay) readStored(key []byte) (row []byte, exists bool, err error) {
+	if o.fork != nil { // several run at once
+		return o.rows.Get(key, o.buf[:0])
+	}
+	if _, found := o.tails.containing(key); found {
+		o.tails.earn(key, creditForSaving)
+		return nil, false, nil
+	}
+	row, exists, err = o.rows.Get(key, o.buf[:0])
+	if exists || err != nil {
+		return row, exists, err
+	}
+	limit := o.limit() / cacheBytesPart
+	if limit == 0 || o.tails.earn(key, creditForLookup) < tailPrice {
+		return nil, false, nil
+	}
+	if o.tails.bytes >= limit {
+		o.tails = tails{credit: o.tails.credit}
+	}
+	return nil, false, o.findTail(key)
+}
+
+// findTail remembers the range from an absent key to the next row of its table.
+func (o *Overlay) findTail(key []byte) error {
+	tableEnd := keyspace.PrefixEnd(key[:keyspace.PrefixBytes])
+	it := o.store.NewIter(key, tableEnd) // o.rows might miss the rows of a running commit
+	high := string(tableEnd)
+	if it.First() {
+		high = string(it.Key())
+	}
+	o.tails.earn(key, -tailPrice-it.Skipped())
+	if err := keyspace.Close(it, it.Err()); err != nil {
+		return err
+	}
+	o.tails.set(string(key), high)
+	return nil
+}
