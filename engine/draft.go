@@ -132,6 +132,9 @@ func (d *Draft) Read(t *schema.Table, own bool) error {
 	return d.readErr
 }
 
+// ReadErr returns the first error of Read. A statement must not go on after it.
+func (d *Draft) ReadErr() error { return d.readErr }
+
 func (d *Draft) flushWritesOf(t *schema.Table, own bool) error {
 	for i, s := range d.statements {
 		if (s.ended || own) && slices.Contains(s.reach, t) && (s.before != nil || len(s.pending) > 0) {

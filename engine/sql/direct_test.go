@@ -424,7 +424,8 @@ func comparePaths(t *testing.T, seed uint64, tally map[string]int) {
 		want := slow.evaluateAs(id, body)
 		// An evaluation waits for the rows of all statements, but a direct write may abort before it reaches the held one.
 		if strings.HasPrefix(got, "aborted") && strings.Contains(want, "a transaction across groups holds") {
-			want, _ = slow.sendDirect(id, body, map[string]int{})
+			want, _ = slow.sendDirect(id, body, map[string]int{}) // only to keep the groups alike
+			tally["not compared"]++
 			both.wait(1000)
 		}
 		if got != want {

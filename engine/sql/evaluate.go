@@ -194,7 +194,12 @@ func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilt
 	if o.Access = access; e.Poll != nil {
 		o.Poll = func(cost uint64) error { return e.Poll(e.cost + cost) }
 	}
-	return e.pool.Query(e.draft.View(), r, o)
+	rows, err := e.pool.Query(e.draft.View(), r, o)
+	if ended := e.draft.ReadErr(); err == nil && ended != nil {
+		rows.Close()
+		return nil, ended
+	}
+	return rows, err
 }
 
 func (e *evaluation) close(rows *Rows) {
