@@ -58,7 +58,7 @@ func (m *Machine) applyBackfill() error {
 		c.phase = PhaseBuilt
 	}
 	if left.waits { // the next step reads a row again that this one may have converted
-		m.lastBackfill = 0
+		m.lastBackfill = noOverlap
 	}
 	c.step++
 	c.dirty = true
@@ -66,12 +66,15 @@ func (m *Machine) applyBackfill() error {
 	return nil
 }
 
-// awaitBackfill waits for the commit of a backfill. That may have converted rows, which the feed reads without waiting.
+// noOverlap as lastBackfill lets no entry overlap the present commit.
+const noOverlap = 0
+
+// awaitBackfill ends the overlap, and waits for the commit of a backfill. That may have converted rows, which the feed reads without waiting.
 func (m *Machine) awaitBackfill() {
 	if m.index == m.lastBackfill {
 		m.store.wait()
 	}
-	m.lastBackfill = 0 // a rehearsal executes transactions without a new index
+	m.lastBackfill = noOverlap // a rehearsal executes transactions without a new index
 }
 
 // budget is the rest of a backfill's limits.

@@ -190,6 +190,16 @@ func (c *asyncStore) wait() {
 	}
 }
 
+// IsCommitting reports whether wait would block.
+func (c *asyncStore) IsCommitting() bool {
+	select {
+	case <-c.done:
+		return false
+	default:
+		return c.done != nil
+	}
+}
+
 // finish waits for the batch and releases it.
 func (c *asyncStore) finish() error {
 	if c.done == nil {

@@ -245,6 +245,8 @@ func (o *Overlay) Flush(b keyspace.Batch) {
 		}
 		if len(row) > 0 {
 			o.tails.written(key)
+		} else {
+			o.tails.deleted(key)
 		}
 		keyspace.Put(b, key, row, len(row) > 0)
 	})
@@ -282,6 +284,7 @@ func (o *Overlay) Evict() {
 	if o.large.bytes > limit/2 {
 		o.large = largeRows{}
 	}
+	o.tails.trim(limit)
 	o.shrink(max(limit-o.large.bytes, o.kept-evictStep))
 	o.kept = o.bytes
 }

@@ -17,21 +17,22 @@ type tails struct {
 	credit map[[keyspace.PrefixBytes]byte]int // by table
 }
 
-// These amounts are credit. A search for a tail also pays one for each deleted key that it passes.
+// These amounts are credit.
 const (
 	creditForLookup = 1
 	creditForSaving = 16
 	tailPrice       = 64
+	deletionPrice   = 1 // a search may have to pass the deleted key, and pays again if it does
 	maxCredit       = 64 * tailPrice
 )
 
 const (
-	tailBytes      = 64 // besides its keys
-	cacheBytesPart = 64 // tails may use this part of the limit of the cache, in addition to it
+	tailBytes         = 64 // besides its keys
+	cacheToTailsRatio = 64 // of their limits on memory
 )
 
-// containing returns the end of the tail that has a key. Tails may overlap, so only the one with the next end
-// counts. No tail is forgotten alone, or a later one would again count for keys that it knows nothing about.
+// containing returns the end of the tail that has a key. Tails may overlap, and written shortens only the one with
+// the next end. So a tail is true only from the end of the previous one on, and none may be forgotten alone.
 func (t *tails) containing(key []byte) (high string, found bool) {
 	if t.lows.Len() == 0 {
 		return "", false
@@ -46,10 +47,20 @@ func (t *tails) containing(key []byte) (high string, found bool) {
 	return high, found
 }
 
-// written shortens a tail, because the store is about to have a key.
+// written notes that the store is about to have a key. Its tail keeps only the part after it.
 func (t *tails) written(key []byte) {
 	if high, found := t.containing(key); found {
 		t.set(string(key)+"\x00", high)
+	}
+}
+
+// deleted delays the next search in a table, so that compactions can remove its deleted keys first.
+func (t *tails) deleted(key []byte) { t.earn(key, -deletionPrice) }
+
+// trim forgets all tails if they have too much memory for the limit of the cache.
+func (t *tails) trim(cacheLimit int) {
+	if t.bytes >= cacheLimit/cacheToTailsRatio {
+		*t = tails{credit: t.credit}
 	}
 }
 
@@ -85,14 +96,18 @@ func (o *Overlay) readStored(key []byte) (row []byte, exists bool, err error) {
 	if exists || err != nil {
 		return row, exists, err
 	}
-	limit := o.limit() / cacheBytesPart
-	if limit == 0 || o.tails.earn(key, creditForLookup) < tailPrice {
+	limit := o.limit()
+	if limit == 0 || o.tails.earn(key, creditForLookup) < tailPrice || isCommitting(o.store) {
 		return nil, false, nil
 	}
-	if o.tails.bytes >= limit {
-		o.tails = tails{credit: o.tails.credit}
-	}
+	o.tails.trim(limit)
 	return nil, false, o.findTail(key)
+}
+
+// isCommitting reports whether a search would have to wait for a commit.
+func isCommitting(r keyspace.Reader) bool {
+	async, ok := r.(interface{ IsCommitting() bool })
+	return ok && async.IsCommitting()
 }
 
 // findTail remembers the range from an absent key to the next row of its table.
@@ -103,7 +118,7 @@ func (o *Overlay) findTail(key []byte) error {
 	if it.First() {
 		high = string(it.Key())
 	}
-	o.tails.earn(key, -tailPrice-it.Skipped())
+	o.tails.earn(key, -tailPrice-deletionPrice*it.Skipped())
 	if err := keyspace.Close(it, it.Err()); err != nil {
 		return err
 	}

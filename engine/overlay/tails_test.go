@@ -19,7 +19,10 @@ type lateStore struct {
 	running *store.Batch
 	lookups int
 	seeks   int
+	isFrank bool // it admits a running commit
 }
+
+func (s *lateStore) IsCommitting() bool { return s.isFrank && s.running != nil }
 
 func (s *lateStore) Get(key, dst []byte) ([]byte, bool, error) {
 	s.lookups++
@@ -106,7 +109,7 @@ func TestTailsNeverHideARow(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 83))
-			x := newTailTrial(t, cacheBytesPart*(100+rng.IntN(3000)))
+			x := newTailTrial(t, cacheToTailsRatio*(100+rng.IntN(3000)))
 			last := make([]int, 1+rng.IntN(8))
 			for range 5000 {
 				customer := rng.IntN(len(last))
@@ -163,5 +166,32 @@ func TestRandomKeysRarelySearchForATail(t *testing.T) {
 	x.finish()
 	if x.seeks > inserts/20 {
 		t.Errorf("%d inserts search for %d tails", inserts, x.seeks)
+	}
+}
+
+func TestNoSearchWaitsForACommitOrPassesManyDeletedKeys(t *testing.T) {
+	const rows = 1000
+	x := newTailTrial(t, 64<<20)
+	x.isFrank = true
+	x.commit()
+	for i := range rows {
+		x.write(orderKey(0, i), []byte("row"))
+	}
+	if x.seeks > 0 {
+		t.Fatal("a search has waited for the commit")
+	}
+	x.commit()
+	for i := range 10 * rows {
+		x.update(x.locate(orderKey(0, i)), orderKey(0, i), nil)
+	}
+	clear(x.want)
+	x.commit()
+	x.finish()
+	x.shrink(0)
+	for i := range rows {
+		x.write(orderKey(0, i), []byte("again"))
+	}
+	if x.seeks > 0 {
+		t.Error("a search has passed the deleted keys")
 	}
 }
