@@ -11,14 +11,19 @@ import (
 // errDeclined ends a direct transaction whose result could differ from that of SQLite. A node then evaluates it.
 var errDeclined = &StaleError{Why: "the log has left the statements to a node"}
 
+// usualCount is the number of statements, or of returned columns, that cause no garbage. Every replica would make it.
+const usualCount = 8
+
 // RunDirect executes a direct transaction on a state. It forgets earlier ones, but uses their memory again.
 // The error may be a *StaleError. denied returns the abort that an error of the state stands for, or nil.
 func (r *SQLRun) RunDirect(p *Program, st State, denied func(error) *Abort) (value.Value, *Abort, error) {
 	*r = SQLRun{run: run{f: r.f, st: st, lim: r.lim, fields: r.fields}, given: r.given}
-	results := make([]value.Value, len(p.direct))
+	var few [usualCount]value.Value
+	results := few[:0]
 	for i, s := range p.direct {
 		r.Begin(s.table, i)
-		changes, rows, abort, err := r.direct(s, denied)
+		var fewRows [1]value.Value
+		changes, rows, abort, err := r.direct(s, fewRows[:0], denied)
 		if abort == nil && err == nil {
 			abort, err = r.endExpecting(s.expect, changes)
 		}
@@ -29,17 +34,17 @@ func (r *SQLRun) RunDirect(p *Program, st State, denied func(error) *Abort) (val
 		if abort != nil || err != nil {
 			return value.Value{}, abort, err
 		}
-		results[i] = statementResult(changes, s.columns, rows)
+		results = append(results, statementResult(r.f.Arena, changes, s.columns, rows))
 	}
-	result := value.OfList(results)
+	result := r.f.Arena.List(results)
 	if result.TooLarge() {
 		return value.Value{}, nil, errDeclined
 	}
 	return result, nil, nil
 }
 
-// direct makes the writes of a statement, and returns the rows of its result.
-func (r *SQLRun) direct(s *directStatement, denied func(error) *Abort) (changes int, rows []value.Value, abort *Abort, err error) {
+// direct makes the writes of a statement, and appends the rows of its result.
+func (r *SQLRun) direct(s *directStatement, rows []value.Value, denied func(error) *Abort) (changes int, _ []value.Value, abort *Abort, err error) {
 	var old value.Value
 	if s.Kind != Insert {
 		if old, err = r.matchingRow(s, denied); old.IsNull() || err != nil {
@@ -61,11 +66,12 @@ func (r *SQLRun) direct(s *directStatement, denied func(error) *Abort) (changes 
 			return 0, nil, abort, err
 		}
 		if len(s.places) > 0 {
-			fields := make([]value.Value, len(s.places))
-			for i, place := range s.places {
-				fields[i] = row.Field(place)
+			var few [usualCount]value.Value
+			fields := few[:0]
+			for _, place := range s.places {
+				fields = append(fields, row.Field(place))
 			}
-			rows = append(rows, value.OfList(fields))
+			rows = append(rows, r.f.Arena.List(fields))
 		}
 		if r.cells += len(s.places); r.cells > value.MaxNodes {
 			return 0, nil, nil, errDeclined

@@ -55,7 +55,15 @@ func NewSQLRun(f *lang.Frame, st State, lim *Limits, mark func() Savepoint) *SQL
 }
 
 // StatementStep returns the step in the aborts of a statement.
-func StatementStep(i int) string { return "statements[" + strconv.Itoa(i) + "]" }
+func StatementStep(i int) string {
+	if 0 <= i && i < len(firstSteps) {
+		return firstSteps[i]
+	}
+	return "statements[" + strconv.Itoa(i) + "]"
+}
+
+// firstSteps is read-only. Each statement needs its step, although few abort.
+var firstSteps = [...]string{"statements[0]", "statements[1]", "statements[2]", "statements[3]"}
 
 // The shapes of a result. They are read-only.
 var (
@@ -160,7 +168,7 @@ func (r *SQLRun) returned(row value.Value, places []int) value.Value {
 }
 
 func (s *Statement) result(rows []value.Value) value.Value {
-	result := statementResult(len(s.Writes), columnsValue(s.Columns), rows)
+	result := statementResult(nil, len(s.Writes), columnsValue(s.Columns), rows)
 	if len(s.Warnings) == 0 {
 		return result
 	}
@@ -184,11 +192,11 @@ func columnsValue(columns []ResultColumn) value.Value {
 	return value.OfList(list)
 }
 
-func statementResult(changes int, columns value.Value, rows []value.Value) value.Value {
+func statementResult(a *value.Arena, changes int, columns value.Value, rows []value.Value) value.Value {
 	if columns.IsNull() {
-		return value.OfObject(changesShape, []value.Value{value.OfInt(int64(changes))})
+		return a.Object(changesShape, []value.Value{value.OfInt(int64(changes))})
 	}
-	return value.OfObject(rowsShape, []value.Value{value.OfInt(int64(changes)), columns, value.OfList(rows)})
+	return a.Object(rowsShape, []value.Value{value.OfInt(int64(changes)), columns, a.List(rows)})
 }
 
 // Begin starts the i-th statement, which writes a table unless that is nil.

@@ -145,9 +145,11 @@ type arguments struct {
 }
 
 func (r *Request) numbered(names []string) (a *arguments, err error) {
-	a = &arguments{marks: make([]value.Value, len(names))}
+	a = new(arguments)
 	if a.values, err = r.arguments(names); err == nil && r.written != nil {
 		a.marks, err = r.written.arguments(names)
+	} else {
+		a.marks = make([]value.Value, len(names))
 	}
 	for i, mark := range a.marks {
 		if mark.Kind() == value.Bool {

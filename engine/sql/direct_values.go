@@ -2,6 +2,7 @@ package sql
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -64,9 +65,13 @@ func (p *Pool) Direct(compiled *program.Compiled, group string, tx *Transaction)
 }
 
 func (d *Direct) bind(w *write, r *Request) bool {
-	args, err := r.numbered(w.params)
-	if err != nil {
-		return false
+	args := r.inOrder(w.params)
+	if args.values == nil {
+		numbered, err := r.numbered(w.params)
+		if err != nil {
+			return false
+		}
+		args = *numbered
 	}
 	d.statements = append(d.statements, boundStatement{w, len(d.values)})
 	for _, c := range w.direct.constants {
@@ -80,6 +85,15 @@ func (d *Direct) bind(w *write, r *Request) bool {
 		d.values = append(d.values, v)
 	}
 	return true
+}
+
+// inOrder returns the arguments without a copy if each parameter is a ?, as is usual. Otherwise it returns none.
+func (r *Request) inOrder(names []string) arguments {
+	isNamed := func(name string) bool { return name != "" }
+	if r.written == nil || len(r.Positional) != len(names) || slices.ContainsFunc(names, isNamed) {
+		return arguments{}
+	}
+	return arguments{values: r.Positional, marks: r.written.Positional}
 }
 
 // Keys returns the store's keys of the rows that the transaction updates or deletes, as Draft.Contested would.

@@ -46,6 +46,17 @@ func (a *Arena) Object(shape *Shape, fields []Value) Value {
 	return ofComposite(Object, c)
 }
 
+// List is OfList with a copy of the elements.
+func (a *Arena) List(elems []Value) Value {
+	c := a.withRoom(len(elems))
+	c.size = Size{Nodes: 1, Depth: 1}
+	for i, v := range elems {
+		c.elems[i] = v
+		c.size.add(v)
+	}
+	return ofComposite(List, c)
+}
+
 // Map makes a map with the keys of another map and copies of the values, in the same
 // order.
 func (a *Arena) Map(keys Value, vals []Value) Value {
