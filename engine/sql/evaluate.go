@@ -226,8 +226,12 @@ func (e *evaluation) each(r *Request, own bool, visit func(*Rows) error) error {
 		return e.asAbort(err, own)
 	}
 	defer e.close(rows)
-	for err == nil && rows.Next() {
+	// The first step may prepare the statement again for another plan, so the draft can end there too.
+	for err == nil && rows.Next() && e.draft.ReadErr() == nil {
 		err = visit(rows)
+	}
+	if ended := e.draft.ReadErr(); ended != nil {
+		return e.asAbort(ended, true)
 	}
 	if r.derived == nil || r.derived == e.computed {
 		for i, kinds := range e.seen { // RETURNING has a query for each row
