@@ -167,3 +167,17 @@ func TestAJoinOfAllRowsScansEarlyUnlessItHasALimit(t *testing.T) {
 		t.Errorf("the join costs %d, and %d with a limit", early, late)
 	}
 }
+
+func TestSlowThePlannerKnowsTheRowsOfValuesThatItsSampleHasOnce(t *testing.T) {
+	const orders, each = 300_000, 3
+	g := newGroup(t, "# ordered\ntables: {orders: {key: [id], columns: {id: {type: int}, customer: {type: int}}, indexes: {by_customer: {columns: [customer]}}}}")
+	for first := 0; first < orders; first += 2000 {
+		const insert = "insert into orders select value, value %% %d from generate_series(%d, %d)"
+		g.write("execute", fmt.Sprintf(insert, orders/each, first, first+1999))
+	}
+	table := g.view.Compiled().Table("orders")
+	customer, _ := table.Column("customer")
+	if got, _ := must(takeSample(g.view, table)).rowsPerValue([]int{customer}); got < each-0.01 || got > each+0.01 {
+		t.Errorf("a customer is thought to have %.2f orders", got)
+	}
+}

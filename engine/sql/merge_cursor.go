@@ -14,20 +14,19 @@ import (
 type mergeBudget struct {
 	// after is how many rows of a read stay unmerged. Short reads gain nothing, and may end early.
 	after int
-	// bytes is the part of hashBytes that merged rows may take. When it is used up, SQLite gets them, and merging begins anew.
-	bytes int
+	// bytes is the part of hashBytes that merged rows may take, and borrowed the part of spillBytes.
+	// When both are used up, SQLite gets the rows, and merging begins anew.
+	bytes, borrowed int
 }
 
-var usualMergeBudget = mergeBudget{after: 256, bytes: hashBytes * 3 / 4}
+var usualMergeBudget = mergeBudget{after: 256, bytes: hashBytes * 3 / 4, borrowed: spillBytes}
 
 const (
 	// If fewer than trialMerges of the first trialRows find an equal one, there are more groups than fit into memory.
-	trialRows   = 4096
-	trialMerges = 16
-	// mergedRowBytes is for a row's place in the map.
-	mergedRowBytes = 48
+	trialRows   = 16_384
+	trialMerges = 80
 	// usualMergedRows is about how many narrow rows fit into memory.
-	usualMergedRows = 250_000
+	usualMergedRows = 1_500_000
 )
 
 // mergingCursor reads a mergingTable. It is at a row of merged, or else at the inner cursor's.
@@ -42,9 +41,10 @@ type mergingCursor struct {
 	read    int        // rows of the inner cursor since Filter
 	gaveUp  bool       // merging saves too little
 	merged  mergedRows // each has the subtotals, and then the plan's columns
-	bytes   int
 	key     []byte
 	scratch []value.Value
+
+	bytes, borrowed int // that merged takes, as in mergeBudget
 }
 
 func (c *mergingCursor) Filter(number int, text string, args ...sqlite3.Value) error {
@@ -72,7 +72,7 @@ func (c *mergingCursor) Filter(number int, text string, args ...sqlite3.Value) e
 
 func (c *mergingCursor) Next() error {
 	if !c.merged.isEmpty() {
-		c.merged.dropFirst()
+		c.dropFirst()
 	} else if err := c.nextInner(); err != nil {
 		return err
 	}
@@ -87,7 +87,31 @@ func (c *mergingCursor) Next() error {
 	if c.read < budget.after || c.gaveUp || mayStop || c.inner.EOF() {
 		return nil
 	}
-	return r.fail(c.merge(min(budget.bytes, hashBytes-r.hashBytes)))
+	// The sort would need more for the single rows. A join may need the last quarter.
+	budget.borrowed = min(budget.borrowed, (spillBytes-r.memory)*3/4)
+	budget.bytes = min(budget.bytes, hashBytes-r.hashBytes)
+	return r.fail(c.merge(budget))
+}
+
+// dropFirst gives the row's share of the borrowed memory back, because SQLite's sort has the row now.
+func (c *mergingCursor) dropFirst() {
+	share := c.borrowed / c.merged.count()
+	c.borrowed -= share
+	c.inner.run.memory -= share
+	c.merged.dropFirst()
+}
+
+// take accounts for the memory of a new row.
+func (c *mergingCursor) take(bytes int, budget mergeBudget) error {
+	r := c.inner.run
+	if c.bytes < budget.bytes {
+		c.bytes += bytes
+		r.hashBytes += bytes
+	} else {
+		c.borrowed += bytes
+		r.memory += bytes
+	}
+	return r.charge(uint64(bytes / bytesPerCost))
 }
 
 func (c *mergingCursor) nextInner() error {
@@ -96,15 +120,15 @@ func (c *mergingCursor) nextInner() error {
 }
 
 // merge fills merged from the inner cursor's row on.
-func (c *mergingCursor) merge(maxBytes int) error {
+func (c *mergingCursor) merge(budget mergeBudget) error {
 	c.merged.width = max(1, len(c.table.subtotals)+len(c.plan.columns))
 	rows := 0
-	for ; !c.inner.EOF() && c.bytes < maxBytes; rows++ {
+	for ; !c.inner.EOF() && (c.bytes < budget.bytes || c.borrowed < budget.borrowed); rows++ {
 		isFutile := rows == trialRows && rows-c.merged.count() < trialMerges
 		if isFutile {
 			break
 		}
-		if err := c.mergeRow(); err != nil {
+		if err := c.mergeRow(budget); err != nil {
 			return err
 		}
 		if err := c.nextInner(); err != nil {
@@ -118,7 +142,7 @@ func (c *mergingCursor) merge(maxBytes int) error {
 }
 
 // mergeRow adds the inner cursor's row to an equal one, or else appends it.
-func (c *mergingCursor) mergeRow() (err error) {
+func (c *mergingCursor) mergeRow(budget mergeBudget) (err error) {
 	if err := c.setKey(); err != nil {
 		return err
 	}
@@ -129,7 +153,7 @@ func (c *mergingCursor) mergeRow() (err error) {
 	}
 	subtotals := c.table.subtotals
 	row := c.merged.add(c.key)[:len(subtotals)+len(c.plan.columns)]
-	bytes := mergedRowBytes + len(c.key)
+	bytes := memoryOfKey(c.key)
 	for i := range row {
 		if i < len(subtotals) {
 			row[i], err = c.subtotalOfRow(subtotals[i])
@@ -142,9 +166,7 @@ func (c *mergingCursor) mergeRow() (err error) {
 		row[i] = detached(row[i])
 		bytes += memoryOf(row[i])
 	}
-	c.bytes += bytes
-	c.inner.run.hashBytes += bytes
-	return c.inner.run.charge(uint64(bytes / bytesPerCost))
+	return c.take(bytes, budget)
 }
 
 // detached copies a value that may share the memory of its whole row.
@@ -236,7 +258,7 @@ func (c *mergingCursor) Column(ctx sqlite3.Context, n int) error {
 	case at >= len(subtotals):
 		return r.fail(errMergedColumn)
 	case at >= 0 && !c.merged.isEmpty():
-		setResult(ctx, c.table.kindOf(subtotals[at]), c.merged.values[at])
+		setResult(ctx, c.table.kindOf(subtotals[at]), c.merged.first()[at])
 		return nil
 	case at >= 0:
 		v, err := c.subtotalOfRow(subtotals[at])
@@ -247,7 +269,7 @@ func (c *mergingCursor) Column(ctx sqlite3.Context, n int) error {
 	}
 	for i, column := range c.plan.columns {
 		if column == n {
-			v := c.merged.values[len(subtotals)+i]
+			v := c.merged.first()[len(subtotals)+i]
 			setResult(ctx, c.table.columnKind(n), v)
 			return r.chargeBulk(uint64(memoryOf(v) / copiedPerCost))
 		}
@@ -266,5 +288,6 @@ func (c *mergingCursor) Close() error {
 
 func (c *mergingCursor) release() {
 	c.inner.run.hashBytes -= c.bytes
-	c.merged, c.bytes = mergedRows{}, 0
+	c.inner.run.memory -= c.borrowed
+	c.merged, c.bytes, c.borrowed = mergedRows{}, 0, 0
 }

@@ -2,13 +2,23 @@ package sql
 
 import "lockstep/engine/value"
 
+const (
+	// rowsPerChunk lets many rows grow without a copy, and free their memory while SQLite takes them.
+	rowsPerChunk = 1024
+	// These are for a row's place in a map. A long key has its bytes besides.
+	shortKeyBytes = 32
+	longKeyBytes  = 48
+)
+
 // mergedRows is a hash table of rows that keeps their order. It has no pointer for each row, and usually
 // none for its key, because a search in many rows mostly waits for memory.
 type mergedRows struct {
-	width  int
-	values []value.Value // row after row
-	short  map[uint64]int
-	long   map[string]int
+	width          int
+	chunks         [][]value.Value // each has row after row
+	added, dropped int
+	// These have the numbers of rows, from 1.
+	short map[uint64]int
+	long  map[string]int
 }
 
 // packed returns a short key as a number.
@@ -24,38 +34,61 @@ func packed(key []byte) (n uint64, isShort bool) {
 	return n, true
 }
 
+func memoryOfKey(key []byte) int {
+	if _, isShort := packed(key); isShort {
+		return shortKeyBytes
+	}
+	return longKeyBytes + len(key)
+}
+
+func (m *mergedRows) row(i int) []value.Value {
+	return m.chunks[i/rowsPerChunk][i%rowsPerChunk*m.width:][:m.width]
+}
+
 // find returns the last row with a key, or nil.
 func (m *mergedRows) find(key []byte) []value.Value {
-	var end int
+	var number int
 	if n, isShort := packed(key); isShort {
-		end = m.short[n]
+		number = m.short[n]
 	} else {
-		end = m.long[string(key)]
+		number = m.long[string(key)]
 	}
-	if end == 0 {
+	if number == 0 {
 		return nil
 	}
-	return m.values[end-m.width : end]
+	return m.row(number - 1)
 }
 
 // add appends a row of nulls.
 func (m *mergedRows) add(key []byte) []value.Value {
-	if m.short == nil {
-		m.short, m.long = map[uint64]int{}, map[string]int{}
+	switch {
+	case m.added == 0: // most reads have few groups, so the first chunk grows with them
+		m.chunks, m.short, m.long = make([][]value.Value, 1), map[uint64]int{}, map[string]int{}
+	case m.added%rowsPerChunk == 0:
+		m.chunks = append(m.chunks, make([]value.Value, 0, rowsPerChunk*m.width))
 	}
-	m.values = append(m.values, make([]value.Value, m.width)...)
-	end := len(m.values)
+	last := &m.chunks[len(m.chunks)-1]
+	*last = append(*last, make([]value.Value, m.width)...)
+	m.added++
 	if n, isShort := packed(key); isShort {
-		m.short[n] = end
+		m.short[n] = m.added
 	} else {
-		m.long[string(key)] = end
+		m.long[string(key)] = m.added
 	}
-	return m.values[end-m.width:]
+	return m.row(m.added - 1)
 }
 
-func (m *mergedRows) isEmpty() bool { return len(m.values) == 0 }
+func (m *mergedRows) isEmpty() bool { return m.count() == 0 }
 
-func (m *mergedRows) count() int { return len(m.values) / m.width }
+func (m *mergedRows) count() int { return m.added - m.dropped }
+
+func (m *mergedRows) first() []value.Value { return m.row(m.dropped) }
 
 // dropFirst ends the searches.
-func (m *mergedRows) dropFirst() { m.values, m.short, m.long = m.values[m.width:], nil, nil }
+func (m *mergedRows) dropFirst() {
+	m.short, m.long = nil, nil
+	m.dropped++
+	if m.dropped%rowsPerChunk == 0 {
+		m.chunks[m.dropped/rowsPerChunk-1] = nil
+	}
+}

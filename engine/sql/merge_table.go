@@ -16,7 +16,7 @@ const maxMergingColumns = 62
 
 // maxSubtotal keeps huge ints in their order, because that decides whether SQLite's sum overflows on its way.
 // All subtotals that fit into memory stay below the largest int.
-const maxSubtotal = 1 << 42
+const maxSubtotal = 1 << 40
 
 type subtotalKind uint8
 
@@ -101,6 +101,7 @@ func (c *conn) declareMerging(t *table, layout mergeLayout) (quoted string, err 
 	if c.declared[name] {
 		return quoted, nil
 	}
+	t.merged = true
 	c.declaring = true
 	defer func() { c.declaring = false }()
 	//lint:ignore SA1019 its replacement needs Go 1.27

@@ -112,7 +112,7 @@ func TestMergedRowsGiveTheSameResults(t *testing.T) {
 	for seed := range *mergeSeeds {
 		r := rand.New(rand.NewPCG(seed, 0))
 		text := drawReport(r)
-		o := Options{merging: mergeBudget{after: 1 + r.IntN(5), bytes: 1 << (8 + r.IntN(10))}}
+		o := Options{merging: mergeBudget{after: 1 + r.IntN(5), bytes: 1 << (8 + r.IntN(10)), borrowed: r.IntN(2) << (8 + r.IntN(10))}}
 		if r.IntN(4) == 0 {
 			o.Access = onlySome
 		}
@@ -284,5 +284,23 @@ func TestRowsOfOneDayAreMerged(t *testing.T) {
 	}
 	if byDay, byMinute := steps("select date(at), count(*) from t group by 1"), steps("select strftime('%M', at), count(*) from t group by 1"); 5*byDay > byMinute {
 		t.Errorf("days take %d steps, and minutes %d", byDay, byMinute)
+	}
+}
+
+// Each group has rows far apart, so merging saves nothing unless all groups fit into memory at once.
+func TestManyGroupsBorrowTheMemoryOfTheSort(t *testing.T) {
+	g := numbers(t, 20_000)
+	run := func(budget mergeBudget) (cost uint64) {
+		rows := must(g.pool.Query(g.view, &Request{Text: "select n, sum(id) from numbers group by n"}, Options{merging: budget}))
+		defer rows.Close()
+		for rows.Next() {
+		}
+		if rows.Err() != nil || rows.run.memory != 0 || rows.run.hashBytes != 0 {
+			t.Fatalf("%v; %d and %d bytes are left", rows.Err(), rows.run.memory, rows.run.hashBytes)
+		}
+		return rows.Cost()
+	}
+	if with, without := run(mergeBudget{after: 1, bytes: 1000, borrowed: spillBytes}), run(mergeBudget{after: 1, bytes: 1000}); with > without/2 {
+		t.Errorf("it costs %d, and %d without borrowing", with, without)
 	}
 }

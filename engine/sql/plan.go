@@ -25,6 +25,7 @@ type table struct {
 	counted *statistics // for callers who see only some rows; nil until it is needed
 
 	windowed bool // its name has that prefix
+	merged   bool // a mergingTable reads it
 }
 
 // inWindows reports whether it has the rows that a batch writes.

@@ -23,6 +23,8 @@ type statistics struct {
 	runs    []int
 	widths  []int // by column: the bytes of all its values in the sample
 
+	probed map[string]float64 // as in known, from indexes
+
 	revision int64
 	made     time.Time
 	bytes    int
@@ -202,7 +204,10 @@ func takeSample(view *engine.View, t *schema.Table) (*statistics, error) {
 		}
 	})
 	s.rows, s.found = max(rows, leastRows), rows
-	return s, err
+	if err != nil {
+		return nil, err
+	}
+	return s, s.probeIndexes(view, t)
 }
 
 // shortened returns a small value that shares no memory with its row. Long texts keep both ends,
@@ -233,9 +238,12 @@ func (s *statistics) rowsPerValue(columns []int) (rows float64, ok bool) {
 	if !s.has(columns...) {
 		return 0, false
 	}
+	name := fmt.Sprint(columns)
+	if rows, ok = s.probed[name]; ok {
+		return rows, true
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	name := fmt.Sprint(columns)
 	if rows, ok = s.known[name]; !ok {
 		if s.known == nil || len(s.known) == sampledColumns {
 			s.known = map[string]float64{}

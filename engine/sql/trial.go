@@ -245,7 +245,8 @@ func (t *trial) estimate(entrants []*entrant) (*entrant, error) {
 	}
 	ordered := slices.DeleteFunc(slices.Clone(entrants), func(e *entrant) bool { return !e.plan.ordered })
 	sortBytes := min(matches, t.wanted) * (sortedRowBytes + s.widthOf(t.plans[0].used))
-	if sortBytes > spillBytes && len(ordered) > 0 {
+	// Merged rows may well fit. If they don't, avoidSort finds that out in a small part of the ordered plan's time.
+	if sortBytes > spillBytes && len(ordered) > 0 && !t.table.merged {
 		entrants = ordered
 	}
 	return slices.MinFunc(entrants, byProgress), nil
