@@ -69,7 +69,8 @@ func (m *Machine) applyBackfill() error {
 // noOverlap as lastBackfill lets no entry overlap the present commit.
 const noOverlap = 0
 
-// awaitBackfill ends the overlap, and waits for the commit of a backfill. That may have converted rows, which the feed reads without waiting.
+// awaitBackfill ends the overlap, and waits for the commit of a backfill.
+// That may have converted rows, which the feed reads without waiting.
 func (m *Machine) awaitBackfill() {
 	if m.index == m.lastBackfill {
 		m.store.wait()

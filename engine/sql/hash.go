@@ -158,7 +158,11 @@ func (c *cursor) hashTable() (h *hashTable, err error) {
 	l.tried = true
 	if p.hashed {
 		if l.hashed, err = c.build(c.rows, &engine.Range{}, true); l.hashed == nil && err == nil {
+			before := c.run.memory
 			l.hashed, err = c.build(c.rows, &engine.Range{}, false)
+			if err != nil { // the statement may begin anew
+				c.run.memory, l.tried = before, false
+			}
 		}
 		return l.hashed, err
 	}

@@ -93,12 +93,11 @@ func (c *mergingCursor) Next() error {
 	return r.fail(c.merge(budget))
 }
 
-// dropFirst gives the row's share of the borrowed memory back, because SQLite's sort has the row now.
+// dropFirst gives borrowed memory back, because SQLite's sort has the row now.
 func (c *mergingCursor) dropFirst() {
-	share := c.borrowed / c.merged.count()
-	c.borrowed -= share
-	c.inner.run.memory -= share
-	c.merged.dropFirst()
+	freed := min(c.merged.dropFirst(), c.borrowed)
+	c.borrowed -= freed
+	c.inner.run.memory -= freed
 }
 
 // take accounts for the memory of a new row.
@@ -110,6 +109,7 @@ func (c *mergingCursor) take(bytes int, budget mergeBudget) error {
 	} else {
 		c.borrowed += bytes
 		r.memory += bytes
+		r.hasBorrowed = true
 	}
 	return r.charge(uint64(bytes / bytesPerCost))
 }

@@ -16,6 +16,7 @@ type mergedRows struct {
 	width          int
 	chunks         [][]value.Value // each has row after row
 	added, dropped int
+	keyBytes       int // that the maps take
 	// These have the numbers of rows, from 1.
 	short map[uint64]int
 	long  map[string]int
@@ -70,6 +71,7 @@ func (m *mergedRows) add(key []byte) []value.Value {
 	last := &m.chunks[len(m.chunks)-1]
 	*last = append(*last, make([]value.Value, m.width)...)
 	m.added++
+	m.keyBytes += memoryOfKey(key)
 	if n, isShort := packed(key); isShort {
 		m.short[n] = m.added
 	} else {
@@ -84,11 +86,17 @@ func (m *mergedRows) count() int { return m.added - m.dropped }
 
 func (m *mergedRows) first() []value.Value { return m.row(m.dropped) }
 
-// dropFirst ends the searches.
-func (m *mergedRows) dropFirst() {
-	m.short, m.long = nil, nil
+// dropFirst ends the searches. It returns the bytes that it frees.
+func (m *mergedRows) dropFirst() (freed int) {
+	freed = m.keyBytes
+	m.short, m.long, m.keyBytes = nil, nil, 0
+	for _, v := range m.first() {
+		freed += memoryOf(v)
+	}
+	clear(m.first())
 	m.dropped++
 	if m.dropped%rowsPerChunk == 0 {
 		m.chunks[m.dropped/rowsPerChunk-1] = nil
 	}
+	return freed
 }

@@ -304,3 +304,22 @@ func TestManyGroupsBorrowTheMemoryOfTheSort(t *testing.T) {
 		t.Errorf("it costs %d, and %d without borrowing", with, without)
 	}
 }
+
+// The first rows are filtered out, so the join builds its list of keys after the merged rows have borrowed.
+func TestAJoinGetsTheMemoryThatMergedRowsHaveBorrowed(t *testing.T) {
+	g := numbers(t, 20_000)
+	const text = `select a.name, sum(a.id) from numbers a cross join numbers b on b.n = a.n and b.id + 0 = a.id
+		where substr(a.name, 5, 1) > '1' and length(a.name) = 8 group by 1`
+	for _, free := range []int{205_000, 220_000, 240_000} { // the rows are merged in rounds, so the moment matters
+		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{}))
+		rows.run.memory, rows.run.hashBytes = spillBytes-free, hashBytes // as if the tables were large
+		count := 0
+		for rows.Next() {
+			count++
+		}
+		if rows.Err() != nil || count != 8000 || !rows.run.hasBorrowed {
+			t.Errorf("with %d bytes: %d rows, borrowed: %v, error: %v", free, count, rows.run.hasBorrowed, rows.Err())
+		}
+		rows.Close()
+	}
+}

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -180,8 +181,12 @@ func (r *Rows) firstStep() error {
 	if errors.Is(r.run.err, errChosen) {
 		err = r.stepAnew(r.request)
 	}
-	outOfMemory := r.run.wanted > spillBytes
-	if outOfMemory && r.run.avoidSort() {
+	if r.run.outOfMemory && r.run.hasBorrowed { // a join or a subquery may have needed that memory
+		r.run.merging = cmp.Or(r.run.merging, usualMergeBudget)
+		r.run.merging.borrowed = 0
+		err = r.stepAnew(r.request)
+	}
+	if r.run.outOfMemory && r.run.avoidSort() {
 		err = r.stepAnew(r.request)
 	}
 	return err
@@ -227,6 +232,7 @@ func (r *Rows) stepAnew(request *Request) error {
 	r.run.err = nil
 	r.run.rowsRead = 0
 	r.run.driver = nil
+	r.run.outOfMemory = false
 	if err := r.start(request); err != nil {
 		return err
 	}

@@ -77,6 +77,8 @@ type run struct {
 	rowsRead, cost, polled uint64
 	memory                 int
 	wanted                 int    // the most memory that it has asked for
+	outOfMemory            bool   // it has asked for too much since it began anew
+	hasBorrowed            bool   // merged rows have taken some memory
 	bulk                   uint64 // the part of cost that is for bytes
 	// err is the first error of our callbacks. SQLite would pass on only its text.
 	err error
@@ -116,6 +118,7 @@ func (r *run) countRow() error {
 func (r *run) reserve(bytes int) error {
 	r.wanted = max(r.wanted, r.memory+bytes)
 	if r.memory+bytes > spillBytes {
+		r.outOfMemory = true
 		return r.fail(overLimit("the statement needs more than %d MiB to sort, group or join: "+
 			"select fewer columns or rows, add a limit, or add an index on those columns", spillBytes>>20))
 	}

@@ -66,7 +66,9 @@ func (s *statistics) probe(view *engine.View, t *schema.Table, x *schema.Index) 
 }
 
 func countEntries(view *engine.View, t *schema.Table, x *schema.Index, v value.Value) (count float64, err error) {
-	c := view.Cursor(t, x, nil, func() error {
+	lasting := *t
+	lasting.Expiry = nil // its check would fetch the row of each entry
+	c := view.Cursor(&lasting, x, nil, func() error {
 		count++
 		if count == probedEntries {
 			return errEnoughEntries
