@@ -22,6 +22,8 @@ type DraftOptions struct {
 	Access     uint64 // the print of the access table by which the node hides rows
 	Caller     access.Who
 	Restricted bool // the caller has fewer rights than a writer
+	// BeganMillis is 0 unless it is a transaction function. Its defaults have this time in every evaluation.
+	BeganMillis int64
 }
 
 // Draft is a SQL transaction while a node evaluates it on a snapshot. It records what its View reads, and
@@ -45,6 +47,7 @@ type Draft struct {
 	readErr    error // of Read, whose callers may go on
 	applied    int   // statements that the scratch state has in full
 	rows, size int   // of all writes and results
+	rebuilt    int   // changes that were noted again after a function's rollbacks
 
 	scratch  *executor // nil until it is needed
 	run      *program.SQLRun
@@ -57,8 +60,10 @@ type draftStatement struct {
 	reach   []*schema.Table // that it may change
 	pending []draftWrite    // not in Writes yet
 	ended   bool
+	undone  bool // by a function
 
 	before  program.Savepoint // nil until the scratch state has begun it
+	earlier *changedKeys      // by the statements before it; set with before
 	effects map[*schema.Table][]byte
 	seen    []*schema.Table // its changes of these must be the same in the log
 }
@@ -75,6 +80,9 @@ var ErrDraftEnded = errors.New("a statement has aborted on the node")
 
 // Draft begins a transaction. The view must have a schema.
 func (v *View) Draft(o DraftOptions) *Draft {
+	if o.BeganMillis != 0 { // a function sees reads and writes before any certification, so rows must expire alike for both
+		v.ExpectTime(o.TimeMillis)
+	}
 	d := &Draft{DraftOptions: o, base: v, view: v.Clone(), defaults: lang.Meter{Limit: program.CostLimit}}
 	d.view.reader, d.view.draft = draftReader{v.reader, &d.changes}, d
 	d.ev.Access = o.Access
@@ -83,6 +91,17 @@ func (v *View) Draft(o DraftOptions) *Draft {
 
 // View shows the snapshot with the writes so far, for the tables that were passed to Read.
 func (d *Draft) View() *View { return d.view }
+
+// ViewBeforeStatement is like View, but has no writes of the present statement.
+func (d *Draft) ViewBeforeStatement() *View {
+	s := d.present()
+	if s.before == nil {
+		return d.view
+	}
+	v := d.view.Clone()
+	v.reader = draftReader{d.base.reader, s.earlier}
+	return v
+}
 
 // Committed returns the view without the writes of a Draft. Its reads are not recorded.
 func (v *View) Committed() *View {
@@ -137,6 +156,9 @@ func (d *Draft) ReadErr() error { return d.readErr }
 
 func (d *Draft) flushWritesOf(t *schema.Table, own bool) error {
 	for i, s := range d.statements {
+		if s.undone {
+			continue
+		}
 		if (s.ended || own) && slices.Contains(s.reach, t) && (s.before != nil || len(s.pending) > 0) {
 			if !slices.Contains(s.seen, t) {
 				s.seen = append(s.seen, t)
@@ -177,6 +199,11 @@ func (d *Draft) Grow(writes int) {
 // The error is an abort.
 func (d *Draft) Add(w program.Write, fields []value.Value, given []bool) error {
 	s := d.present()
+	if d.isFunction() && w.Kind == program.Insert { // the function may see them before the log has drawn its own
+		if err := d.fillDefaults(s.table.Table, d.rows+1, fields, given); err != nil {
+			return err
+		}
+	}
 	d.rows++
 	s.pending = append(s.pending, draftWrite{w, d.rows, fields, given})
 	for _, v := range fields {
@@ -202,6 +229,11 @@ func (d *Draft) Return(row []value.Value) error {
 // End completes the present statement. The engine returns the plain columns of its written rows, if there are any.
 func (d *Draft) End(columns []program.ResultColumn, plain []int, warnings []string) error {
 	s := d.present()
+	if d.isFunction() {
+		if err := d.checkReturning(s, plain); err != nil {
+			return err
+		}
+	}
 	s.ended, s.Columns, s.Warnings = true, columns, warnings
 	for _, column := range plain {
 		s.Returning = append(s.Returning, s.table.Place(column))
@@ -222,19 +254,31 @@ func (d *Draft) Complete(fields []value.Value, given []bool) error {
 
 func (d *Draft) complete(t *schema.Table, number int, fields []value.Value, given []bool) error {
 	for i := range t.Columns {
+		if !given[i] && program.UsesRevision(t.Columns[i].Default) {
+			return d.needsRevision(t, i)
+		}
+	}
+	return d.fillDefaults(t, number, fields, given)
+}
+
+func (d *Draft) needsRevision(t *schema.Table, column int) *program.Abort {
+	return &program.Abort{Code: program.CodeInvalid, Step: d.Step(), Message: "the default of " + t.Name + "." + t.Columns[column].Name +
+		" has the transaction's revision, which SQL can't read before the commit: give the column a value, or read the table in another transaction"}
+}
+
+// fillDefaults leaves those with the revision to the log.
+func (d *Draft) fillDefaults(t *schema.Table, number int, fields []value.Value, given []bool) error {
+	for i := range t.Columns {
 		c := &t.Columns[i]
 		switch {
-		case given[i] || c.Default == nil:
+		case given[i] || c.Default == nil || program.UsesRevision(c.Default):
 			continue
-		case program.UsesRevision(c.Default):
-			return &program.Abort{Code: program.CodeInvalid, Step: d.Step(), Message: "the default of " + t.Name + "." + c.Name +
-				" has the transaction's revision, which SQL can't read before the commit: give the column a value, or read the table in another transaction"}
 		case d.ID.IsZero() && usesID.MatchString(c.Default.Source()):
 			d.statements, d.ev.Open = nil, true // the router names the transaction, and it is evaluated again
 			return ErrDraftEnded
 		}
 		// The log doesn't pay for these, so the scratch state must not either: it would abort where the log doesn't.
-		frame := lang.Frame{Meter: &d.defaults, Tx: &d.scratchState().tx, Slots: make([]value.Value, schema.FirstSlot)}
+		frame := lang.Frame{Meter: &d.defaults, Tx: d.txOfDefaults(), Slots: make([]value.Value, schema.FirstSlot)}
 		switch v, fault := program.EvalDefault(&frame, c.Default, number); {
 		case fault == nil:
 			fields[i], given[i] = v, true
@@ -245,12 +289,20 @@ func (d *Draft) complete(t *schema.Table, number int, fields []value.Value, give
 	return nil
 }
 
+func (d *Draft) txOfDefaults() *lang.Tx {
+	if d.isFunction() {
+		return &lang.Tx{Item: &d.ID, Seed: d.Seed, Now: instant(d.BeganMillis)}
+	}
+	return &d.scratchState().tx
+}
+
 func (d *Draft) scratchState() *executor {
 	if d.scratch == nil {
 		e := &executor{revision: d.base.pos.Revision + 1}
 		e.rows.Init(d.base.reader, forRows(d.base.reader), func() int { return 0 })
 		e.init(nil, nil, &drops{}, nil)
 		e.rows.Begin()
+		e.began = e.rows.Mark()
 		e.limits, e.meter = program.DefaultLimits(), lang.Meter{Limit: program.CostLimit}
 		e.tx = lang.Tx{Item: &d.ID, Revision: int64(e.revision), Seed: d.Seed, Now: instant(max(d.TimeMillis, d.base.pos.NowMillis))}
 		e.frame.Slots = make([]value.Value, schema.FirstSlot)
@@ -265,8 +317,11 @@ func (d *Draft) Flush() (value.Value, error) { return d.flush(len(d.statements) 
 func (d *Draft) flush(last int) (row value.Value, err error) {
 	for ; d.applied <= last; d.applied++ {
 		s, e := d.statements[d.applied], d.scratchState()
+		if s.undone {
+			continue
+		}
 		if s.before == nil {
-			s.before = e.markSQL()
+			s.before, s.earlier = e.markSQL(), d.changes.clone()
 			d.run.Begin(s.table, d.applied)
 		}
 		from := e.savepoint()
@@ -305,6 +360,9 @@ func (d *Draft) write(s *draftStatement, w *draftWrite) (value.Value, *program.A
 	return row, abort, err
 }
 
+// hasReadOwnRows reports whether an abort may rest on what the engine gave to the statement's own rows.
+func (s *draftStatement) hasReadOwnRows() bool { return s.seen != nil && s.before != nil }
+
 func (s *draftStatement) noteEffects() {
 	s.effects = map[*schema.Table][]byte{}
 	for _, t := range s.reach {
@@ -336,15 +394,23 @@ func (d *Draft) Typed(failed error) (program.Typed, error) {
 		return program.Typed{}, failed
 	case aborted && ev.Batch != nil:
 		ev.End, d.present().pending = *abort, nil
-	case aborted && (abort.Code == program.CodeCostExceeded || abort.Code == program.CodeLimitExceeded):
+	case aborted && program.IsLimit(abort):
 		ev.End, d.statements, d.reads, d.atLimit = *abort, nil, readSet{}, true
-	case aborted && d.present().seen != nil && d.present().before != nil: // the abort may rest on what the engine gave to the statement's own rows
+	case aborted && d.present().hasReadOwnRows():
 		s := d.present()
 		ev.End, s.pending, s.Partial = *abort, nil, true
 		s.noteEffects()
 	case aborted:
 		ev.End, d.statements = *abort, d.statements[:len(d.statements)-1]
 	}
+	d.collect()
+	err := d.certify()
+	return ev.Typed(), err
+}
+
+// collect adds the statements and the lookups to the evaluation.
+func (d *Draft) collect() {
+	ev := &d.ev
 	for _, s := range d.statements {
 		for i := range s.pending {
 			s.encode(&s.pending[i])
@@ -364,8 +430,6 @@ func (d *Draft) Typed(failed error) (program.Typed, error) {
 			d.reads.add(looked.table, r.low, nil)
 		}
 	}
-	err := d.certify()
-	return ev.Typed(), err
 }
 
 // AtLimit reports whether the transaction aborts at a limit. A busy table must not hide that, so its reads

@@ -170,6 +170,11 @@ func (c *changedKeys) add(rows *overlay.Overlay, since overlay.Mark) {
 	}
 }
 
+// clone shares all memory until one of them changes.
+func (c *changedKeys) clone() *changedKeys {
+	return &changedKeys{values: *c.values.Copy(), prefixes: slices.Clip(c.prefixes)}
+}
+
 // touches reports whether the table or index of a key has changes.
 func (c *changedKeys) touches(key []byte) bool {
 	return len(key) >= keyspace.PrefixBytes && slices.Contains(c.prefixes, string(key[:keyspace.PrefixBytes]))

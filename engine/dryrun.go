@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
+	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -49,13 +50,9 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		m.journal = &program.Journal{OnlyInline: !o.ReadsSchema && !by.User().Inspected}
 		m.trace = func(*program.Trace) { d.Trace, d.Omitted.Trace = m.journal.Steps, m.journal.Omitted }
 	}
-	m.tick(o.TimeMillis)
-	m.retention.Advance(o.TimeMillis)
-	m.parts.Claims.Expire(m.nowMillis)
-	m.revision, m.trying = m.revision+1, true
 	// The executor lists messages and timers only for a part.
 	m.parts.partItem = partItem{tracked: true, prepared: new(participant.Prepared)}
-	end, err := m.attempt(&entry.Batch{TimeMillis: o.TimeMillis, Seed: o.Seed}, &it, prog, params, m.nowMillis, true)
+	end, err := m.try(&it, prog, params, o)
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +63,15 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		d.Withheld = append(d.Withheld, "the steps of procedures need the right to read the schema, which the role reader has")
 	}
 	return d, err
+}
+
+// try executes an item on a scratch machine, as the next transaction.
+func (m *Machine) try(it *entry.Item, prog *program.Program, params value.Value, o DryRunOptions) (outcome.Outcome, error) {
+	m.tick(o.TimeMillis)
+	m.retention.Advance(o.TimeMillis)
+	m.parts.Claims.Expire(m.nowMillis)
+	m.revision, m.trying = m.revision+1, true
+	return m.attempt(&entry.Batch{TimeMillis: o.TimeMillis, Seed: o.Seed}, it, prog, params, m.nowMillis, true)
 }
 
 // SchemaHeld returns why any change of the schema would have to wait, or "".

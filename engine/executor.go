@@ -47,6 +47,8 @@ type executor struct {
 	trying     bool            // it is a dry run on the snapshot of its evaluation
 	rehearsing bool            // it has been certified in another history
 
+	endings []program.Ending // of the last transaction function
+
 	frame   lang.Frame
 	meter   lang.Meter
 	tx      lang.Tx

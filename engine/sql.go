@@ -46,13 +46,23 @@ func (e *executor) runEvaluated(it *entry.Item, prog *program.Program, run *prog
 	}
 	who := access.Who{Name: it.ID.Caller, Token: it.Token}
 	cost, err := e.certify(who, ev)
-	if err == nil && ev.Batch != nil {
+	switch {
+	case err != nil:
+	case ev.Batch != nil:
 		result, abort, err = e.runBatch(who, ev, run)
-	} else if err == nil {
+	case ev.Attempt != nil:
+		result = ev.Attempt.Result()
+		e.endings, abort, err = run.RunFunction(ev, e.functionRights(who, prog), e.trying)
+	default:
 		result, abort, err = run.Run(ev, e.trying)
 	}
 	e.meter.Used += cost // it has its own limit
 	return result, abort, err
+}
+
+func (e *executor) functionRights(who access.Who, prog *program.Program) program.FunctionRights {
+	seesAll := func(table string) bool { return e.callers.judge == nil || e.callers.judge.SeesAll(who, 0, table) }
+	return program.FunctionRights{Denied: access.Denied, NameValues: func(a *program.Abort) { prog.NameValues(a, seesAll) }}
 }
 
 // sqlSavepoint implements program.Savepoint.

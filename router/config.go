@@ -1,6 +1,7 @@
 package router
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -66,6 +67,10 @@ type Config struct {
 	// PrimaryAddress returns the HTTP address of a group's primary if that is another node, or "". Unlike a
 	// replica, it also knows the groups of other nodes. It is optional.
 	PrimaryAddress func(group string) string
+
+	// TicketKey returns the secret that all nodes share for transaction functions. It calls begin only if it must
+	// wait. Without it, the server has no such functions.
+	TicketKey func(begin func() (context.Context, context.CancelFunc)) ([]byte, error)
 
 	// Applied returns a number that grows by one with each transaction that the node applies. Heavy
 	// SQL statements pause while it grows. It is optional.

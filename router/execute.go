@@ -42,6 +42,8 @@ type execution struct {
 	call  *call
 	meter statementMeter
 
+	function *function // nil unless a transaction function has sent it
+
 	path      path
 	attempts  int
 	took      time.Duration // the last evaluation
@@ -67,6 +69,9 @@ func (s *Server) execute(rq *Request) *api.Problem {
 	}
 	x := &execution{sqlRequest: sqlRequest{srv: s, rq: rq, format: sqlJSON, deadline: rq.Deadline}, tx: tx}
 	defer x.close()
+	if rq.wantsDryRun() && tx.Function != nil {
+		return api.Malformed(paramDryRun, "a transaction function writes nothing before its commit: leave that out instead")
+	}
 	if rq.wantsDryRun() {
 		if p := s.becomeDryRun(rq); p != nil {
 			return p
@@ -76,10 +81,7 @@ func (s *Server) execute(rq *Request) *api.Problem {
 	if p, sent := x.sendToTurns(); sent {
 		return p
 	}
-	op, p := rq.NewOperation(x.build, "id")
-	if p == nil && tx.Batches != nil { // nothing certifies the rows that a batch passes over
-		p = s.linearize(f, rq.Deadline, s.patience(rq.Deadline))
-	}
+	op, p := x.operation()
 	if p != nil {
 		return p
 	}
@@ -97,6 +99,18 @@ func (s *Server) execute(rq *Request) *api.Problem {
 		p.SetWindow(x.refusal.Window())
 	}
 	return p
+}
+
+// operation also waits until the replica is fresh enough.
+func (x *execution) operation() (*Operation, *api.Problem) {
+	if x.tx.Function != nil {
+		return x.beginCommit()
+	}
+	op, p := x.rq.NewOperation(x.build, "id")
+	if p == nil && x.tx.Batches != nil { // nothing certifies the rows that a batch passes over
+		p = x.srv.linearize(x.rq.local, x.deadline, x.srv.patience(x.deadline))
+	}
+	return op, p
 }
 
 func evaluationFailed(err error) *api.Problem {
@@ -153,7 +167,7 @@ func (x *execution) attempt(catalog Catalog) (typed program.Typed, d *engine.Dra
 	}
 	defer v.Close()
 	id := c.req.Item.ID
-	if key := cmp.Or(c.key, x.tx.ID); id.IsZero() && key != "" {
+	if key := cmp.Or(c.key, x.tx.ID); id.IsZero() && key != "" && x.function == nil {
 		id = entry.ParseID(key)
 		id.Caller = c.who.Name
 		// The log answers a retry, whatever its statements would find now.
@@ -164,41 +178,61 @@ func (x *execution) attempt(catalog Catalog) (typed program.Typed, d *engine.Dra
 	if compiled := v.Unguarded().Compiled(); compiled != nil && compiled.Version != catalog.Version() {
 		return engine.Again(), nil, nil
 	}
+	if x.function != nil {
+		return x.commitOfFunction(c.group, v)
+	}
 	done, d, err := x.evaluate(c.group, v, id, false)
 	return done.Typed, d, err
 }
 
-// evaluate runs the statements on a snapshot, within the limits of a query.
+// evaluate runs the statements on a snapshot.
 func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (done sql.Evaluated, d *engine.Draft, err error) {
+	asksForProgress := x.tx.Batches != nil && x.tx.Batches.Rows == 0
+	d, err = x.onDraft(f, v, id, !preview && !asksForProgress, func(d *engine.Draft, o sql.Options) (cost uint64, err error) {
+		done, err = x.srv.sqlPool.Evaluate(d, x.tx, o, preview)
+		return done.Cost, err
+	})
+	return done, d, err
+}
+
+// draftWork evaluates statements.
+type draftWork func(*engine.Draft, sql.Options) (cost uint64, err error)
+
+// onDraft does work on a new draft, within the limits of a query. counted says whether the statistics of calls get it.
+func (x *execution) onDraft(f *localGroup, v View, id entry.ID, counted bool, work draftWork) (*engine.Draft, error) {
 	if v.Unguarded().Compiled() == nil {
-		return done, nil, &program.Refusal{Code: program.CodeInvalid, Detail: "the group has no schema yet; apply one first"}
+		return nil, &program.Refusal{Code: program.CodeInvalid, Detail: "the group has no schema yet; apply one first"}
 	}
 	x.replica.Store(f)
 	began := time.Now()
 	st := &statement{sqlRequest: &x.sqlRequest, group: f, view: v, checked: began}
 	defer st.leaveSlots()
 	if err := st.admit(); err != nil {
-		return done, nil, err
+		return nil, err
 	}
 	now := x.srv.cfg.Now()
 	o := engine.DraftOptions{ID: id, TimeMillis: now.UnixMilli(), Caller: x.rq.Caller.Who()}
 	caller := x.rq.viewer()
 	o.Restricted = caller.restricted() && !caller.writes(f.name)
-	_, _ = rand.Read(o.Seed[:]) // it never fails
-	d, err = st.draft(o)
+	if fn := x.function; fn != nil {
+		o.Seed, o.BeganMillis = fn.sealer.seed(&fn.ticket), fn.ticket.beganMillis
+		now = time.UnixMilli(o.BeganMillis)
+	} else {
+		_, _ = rand.Read(o.Seed[:]) // it never fails
+	}
+	d, err := st.draft(o)
 	if err != nil {
-		return done, nil, err
+		return nil, err
 	}
 	options := sql.Options{Group: f.name, Now: now, MaxRows: uint64(x.srv.cfg.SQLMaxRows), Poll: st.poll, Access: st.access}
-	asksForProgress := x.tx.Batches != nil && x.tx.Batches.Rows == 0
-	if !preview && !asksForProgress {
+	if counted {
 		x.meter.begin(f, d)
 		options.Ended = x.meter.ended
 	}
-	done, err = x.srv.sqlPool.Evaluate(d, x.tx, options, preview)
-	st.spend(max(done.Cost, st.spent) + rowCost)
+	cost, err := work(d, options)
+	st.spend(max(cost, st.spent) + rowCost)
 	x.took, x.heavy = time.Since(began), st.heavy
-	return done, d, err
+	return d, err
 }
 
 // again prepares another attempt after the log has found stale reads, or returns why there is none.

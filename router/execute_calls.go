@@ -106,6 +106,28 @@ func (m *statementMeter) conflict(key, why string) {
 	}
 }
 
+// countFrom counts the statements of a function that are new. It has been counted for the others.
+func (m *statementMeter) countFrom(first int, abort *program.Abort) {
+	for i := range min(first, len(m.uncounted)) {
+		m.uncounted[i].Shape = ""
+	}
+	if abort == nil {
+		m.count(nil, nil)
+		return
+	}
+	causes := statementsAt(abort.Step)
+	if causes == nil {
+		causes = map[int]bool{len(m.uncounted) - 1: true}
+	}
+	m.count(abort, causes)
+}
+
+// countDifference counts a conflict for the statement of a function that gives another result now.
+func (m *statementMeter) countDifference(statement int, why string) {
+	m.uncounted = m.uncounted[:min(statement+1, len(m.uncounted))]
+	m.countFrom(statement, &program.Abort{Code: outcome.CodeStale, Message: why})
+}
+
 // withoutReply counts an evaluation that the log hasn't judged, if there is one. p is the request's problem, or nil.
 func (m *statementMeter) withoutReply(p *api.Problem) {
 	last := len(m.uncounted) - 1

@@ -23,7 +23,7 @@ type directGroup interface {
 func (x *execution) directForm(catalog Catalog) *sql.Direct {
 	f := x.rq.local
 	group, ok := f.Group.(directGroup)
-	if x.path == evaluated || !ok || !group.TakesDirectSQL() || catalog.Compiled() == nil {
+	if x.path == evaluated || x.tx.Function != nil || !ok || !group.TakesDirectSQL() || catalog.Compiled() == nil {
 		return nil
 	}
 	d := x.srv.sqlPool.Direct(catalog.Compiled(), f.name, x.tx)

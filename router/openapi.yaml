@@ -287,6 +287,8 @@ paths:
         The first batch is `invalid` if the run would end otherwise than one transaction.
         It may take as long as the dry run, and so may a batch that begins a large cascade.
         A batch of a finished run is `invalid` if its statement uses `'now'`. The progress of a run that was given up has `abandoned`.
+
+        With `attempt`, it commits a transaction function: see `evaluate`. `result` is then `{"attempt": …}`.
       parameters:
         - {name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}
         - {$ref: '#/components/parameters/TryParam'}
@@ -296,6 +298,26 @@ paths:
           description: The committed transaction
           headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/evaluate:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    post:
+      tags: [data]
+      operationId: evaluate
+      summary: Get the results of a transaction function's next statements, and write nothing
+      description: |
+        Send the function's id, all its statements so far, and the ticket of the last answer. Keep a statement that has `failed` in
+        the list, but drop those after it, and all new ones after a refusal. Give up after a limit. To commit, send the same to `execute` with an `attempt`.
+
+        409 `results_changed` records nothing: start again without a ticket, under the same id. Repeat an unanswered commit unchanged.
+        If that gets `results_changed`, the first one may still commit. The outcome's `attempt` then tells which one counts.
+        To give up in that case, send `{"id": …, "rollback": true}` to `execute`.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/FunctionStatements'}}}}
+      responses:
+        '200':
+          description: The new results, or the outcome that the id has already
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/FunctionResults'}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/dry-run:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
@@ -2356,6 +2378,10 @@ components:
               params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
               text_types: {description: 'Marks the params that are decimals, as in `["decimal", null]`'}
               expect_changes: {type: integer, format: int64, minimum: 0, description: 'Another number of changed rows aborts with `unexpected_changes`'}
+              rollback_to: {type: integer, format: int64, minimum: 0, description: 'As in `FunctionStatements`. Beside it, `sql` is empty'}
+        ticket: {type: string, description: 'The last one of a transaction function'}
+        attempt: {type: string, maxLength: 64, description: 'A random name for the call of the function that commits'}
+        rollback: {type: boolean, description: 'Aborts the id of a function with `rolled_back`, unless it has an outcome. `statements` is empty'}
         batches:
           type: object
           description: Without `rows`, it only asks for the progress.
@@ -2364,6 +2390,33 @@ components:
             rows: {type: integer, format: int64, minimum: 0, maximum: 4000}
             skip_failed: {type: boolean}
             abandon: {type: string, description: 'The id of an unfinished run to give up. It stands alone, and `statements` is empty'}
+    FunctionStatements:
+      type: object
+      required: [id, statements]
+      properties:
+        id: {type: string}
+        ticket: {type: string, description: Leave it out in the first request of each attempt}
+        statements:
+          type: array
+          maxItems: 1000
+          items:
+            type: object
+            description: 'A statement as in `Statements`, or only `rollback_to`'
+            properties:
+              sql: {type: string}
+              params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
+              text_types: {description: 'Marks the params that are decimals, as in `["decimal", null]`'}
+              expect_changes: {type: integer, format: int64, minimum: 0}
+              rollback_to: {type: integer, format: int64, minimum: 0, description: Undoes the items from this position on. It has a result like a statement}
+    FunctionResults:
+      type: object
+      required: [revision]
+      properties:
+        revision: {type: integer, format: int64}
+        ticket: {type: string}
+        results: {type: array, items: {type: object, additionalProperties: true}, description: 'As for `execute`, but only for the items that the ticket lacked, up to one that fails'}
+        failed: {$ref: '#/components/schemas/Problem'}
+        outcome: {$ref: '#/components/schemas/Outcome'}
     StatementResult:
       type: object
       required: [revision, columns, rows]

@@ -43,6 +43,9 @@ func (c *call) refuseBySchema(r *program.Refusal) step {
 	if document.Has(c.raw) {
 		return c.refuse(api.Invalid("/parts", "a transaction across groups can't be a line of a stream: send it as its own request"))
 	}
+	if r.Code == access.Code && c.op != nil && c.op.again != nil { // a node has found that in a function's statements
+		return c.forbidUntyped(refused(r))
+	}
 	if !dependsOnSchema(r) {
 		return c.refuse(refused(r)) // no schema could have accepted it
 	}
@@ -109,6 +112,10 @@ func (c *call) recorded() (bool, *api.Problem) {
 		return false, ReadFailed(err)
 	}
 	defer v.Close()
+	return c.recordedIn(v)
+}
+
+func (c *call) recordedIn(v View) (bool, *api.Problem) {
 	id := c.req.Item.ID
 	id.Caller = c.who.Name // a refused call may not have got as far as its caller
 	o, found, err := v.Outcome(id)

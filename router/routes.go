@@ -66,6 +66,9 @@ func (s *Server) transactionRoutes() []Route {
 		{Name: "execute", Path: "/v1/groups/{group}/execute", Feature: "SQL that writes", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: []Param{Flag(paramDryRun)}, Body: MaxDocumentBytes, Traits: Compress | Keyed | idInBody | recalls, Serve: s.execute},
 		}},
+		{Name: "evaluate", Path: "/v1/groups/{group}/evaluate", Feature: "transaction functions", Where: Replica, Methods: []Method{
+			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | OnlyReads | IgnoresKey | recalls, Serve: s.evaluateFunction},
+		}},
 		{Name: routeDryRun, Path: "/v1/groups/{group}/dry-run", Feature: "dry runs", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: []Param{Flag(paramTrace)}, Body: MaxDocumentBytes, Traits: Compress | OnlyReads | IgnoresKey, Serve: reading(s.dryRun)},
 		}},

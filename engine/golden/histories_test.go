@@ -49,6 +49,7 @@ var histories = []history{
 	{"sql", makeSQL},
 	{"sql-runs", makeSQLRuns},
 	{"sql-direct", makeDirectSQL},
+	{"sql-functions", makeSQLFunctions},
 	{"fold", makeFold},
 	{"flow", makeFlow},
 	{"users", makeUsers},

@@ -237,3 +237,66 @@ func makeDirectSQL(t testing.TB) *primary {
 	}
 	return p.primary
 }
+
+// makeSQLFunctions returns a group with transaction functions that catch errors, roll back and conflict.
+func makeSQLFunctions(t testing.TB) *primary {
+	p := &sqlPrimary{primary: newPrimary(t, 84, 50)}
+	defer p.pool.Close()
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatTenants}))
+	p.schema(sqlSchema, nil)
+	caught := 0
+	for i := range 60 {
+		var items []entry.Item
+		for range 1 + p.rng.IntN(3) {
+			item, failures := p.function()
+			items, caught = append(items, item), caught+failures
+		}
+		p.submit(items...)
+		if i%20 == 19 {
+			p.checkpoint()
+		}
+	}
+	if caught == 0 {
+		t.Error("no function has caught an error")
+	}
+	return p.primary
+}
+
+// function plays one on the present snapshot, and returns its commit.
+func (p *sqlPrimary) function() (commit entry.Item, failures int) {
+	view, err := p.View()
+	p.must(err)
+	defer view.Close()
+	p.counter++
+	options := engine.DraftOptions{ID: entry.ID{Key: fmt.Sprint("f", p.counter)}, TimeMillis: p.now, BeganMillis: p.now, Seed: [16]byte{byte(p.counter)}}
+	var statements []string
+	var shown []engine.Shown
+	for range 2 + p.rng.IntN(4) {
+		numbers := strings.NewReplacer("A", fmt.Sprint(p.rng.IntN(6)), "B", fmt.Sprint(p.rng.IntN(6)))
+		text, _, _ := strings.Cut(sqlTraffic[p.rng.IntN(len(sqlTraffic))], "; ")
+		next := fmt.Sprintf(`{"sql": %q}`, numbers.Replace(text))
+		if len(statements) > 0 && p.rng.IntN(5) == 0 {
+			next = fmt.Sprintf(`{"rollback_to": %d}`, p.rng.IntN(len(statements)))
+		}
+		statements = append(statements, next)
+		_, shown = p.tryFunction(view.Draft(options), statements, shown)
+		if shown[len(shown)-1].Failure != nil {
+			failures++
+		}
+	}
+	draft, _ := p.tryFunction(view.Draft(options), statements, shown) // now it has caught the last error too
+	typed, err := draft.Commit("attempt")
+	p.must(err)
+	return entry.Item{ID: options.ID, Proc: -1, Params: typed.Params, Source: typed.Source}, failures
+}
+
+func (p *sqlPrimary) tryFunction(d *engine.Draft, statements []string, seen []engine.Shown) (*engine.Draft, []engine.Shown) {
+	tx, err := sql.ParseEvaluation(fmt.Appendf(nil, `{"statements": [%s]}`, strings.Join(statements, ", ")))
+	p.must(err)
+	caught := func(i int) bool { return i < len(seen) && seen[i].Failure != nil }
+	_, _, err = p.pool.EvaluateFunction(d, tx, caught, sql.Options{Now: time.UnixMilli(p.now)})
+	p.must(err)
+	shown, _, err := d.Try(engine.DryRunOptions{TimeMillis: p.now})
+	p.must(err)
+	return d, shown
+}

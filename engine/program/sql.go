@@ -42,6 +42,8 @@ type Evaluation struct {
 	// End is the abort after the last statement, if it has a code.
 	End   Abort
 	Batch *Batch // nil unless the only statement is a batch of a run
+
+	Attempt *Attempt // nil unless a transaction function has sent the statements
 }
 
 // SQLTable is a table that a SQL transaction uses.
@@ -76,6 +78,12 @@ type Statement struct {
 
 	// Effects are its changes of the tables that the node has read afterwards.
 	Effects []Effect
+
+	// These are only in an Attempt.
+	Failure Abort  // that the node has found, if it has a code
+	Caught  bool   // the function has seen it fail, so the later statements were evaluated without it
+	Undoes  int    // so many statements before it
+	Seen    []byte // see Ending.Digest
 }
 
 // ResultColumn describes a column of a result.
@@ -164,6 +172,9 @@ func (ev *Evaluation) fields(c *record.Codec) {
 		record.Texts(c, &b.FirstCode)
 		record.Flags(c, &b.Abandons)
 	}
+	if ev.Batch == nil && (ev.Attempt != nil || c.More()) {
+		ev.fieldsOfAttempt(c)
+	}
 }
 
 func (s *Statement) fields(c *record.Codec, ofBatch bool) {
@@ -227,6 +238,9 @@ func (p *Program) Evaluation(params value.Value) *Evaluation {
 	}
 	if !record.Decode([]byte(params.Field(0).Str()), record.Signed, ev.fields) || ev.Batch != nil && len(ev.Statements) != 1 ||
 		slices.ContainsFunc(ev.Statements, wrong) || slices.ContainsFunc(ev.Reads, func(r Read) bool { return !known(r.Table) }) {
+		return nil
+	}
+	if ev.undoesTooMuch() {
 		return nil
 	}
 	return ev

@@ -82,23 +82,39 @@ func (r *SQLRun) Run(ev *Evaluation, trusting bool) (value.Value, *Abort, error)
 		if abort != nil || err != nil {
 			return value.Value{}, abort, err
 		}
-		for _, effect := range s.Effects {
-			if t := ev.Tables[effect.Table].Table; !trusting && !bytes.Equal(before.Effect(t), effect.Digest) {
-				return value.Value{}, nil, &StaleError{Key: t.Name, Why: "other transactions kept changing the numbers or rows of " + t.Name + " that a later statement reads"}
-			}
+		if t := s.changedTable(ev, before); t != nil && !trusting {
+			return value.Value{}, nil, staleEffects(t)
 		}
 		results[i] = s.result(rows)
 	}
 	result := value.OfList(results)
 	switch {
 	case ev.Open:
-		return value.Value{}, nil, &StaleError{Why: "other transactions kept changing what decides whether a statement aborts"}
+		return value.Value{}, nil, staleAbort()
 	case ev.End.Code != "":
 		return value.Value{}, &Abort{Code: ev.End.Code, Step: ev.End.Step, Message: ev.End.Message}, nil
 	case result.TooLarge():
 		return value.Value{}, ResultTooLarge("statements"), nil
 	}
 	return result, nil, nil
+}
+
+// changedTable returns a table on which the statement has had another effect than on the node, or nil.
+func (s *Statement) changedTable(ev *Evaluation, before Savepoint) *schema.Table {
+	for _, effect := range s.Effects {
+		if t := ev.Tables[effect.Table].Table; !bytes.Equal(before.Effect(t), effect.Digest) {
+			return t
+		}
+	}
+	return nil
+}
+
+func staleEffects(t *schema.Table) *StaleError {
+	return &StaleError{Key: t.Name, Why: "other transactions kept changing the numbers or rows of " + t.Name + " that a later statement reads"}
+}
+
+func staleAbort() *StaleError {
+	return &StaleError{Why: "other transactions kept changing what decides whether a statement aborts"}
 }
 
 // ResultTooLarge is the abort of statements that return more than an outcome can keep.
@@ -120,12 +136,8 @@ func (r *SQLRun) statement(ev *Evaluation, i int) (rows []value.Value, abort *Ab
 		t = ev.Tables[s.Table]
 	}
 	r.Begin(t, i)
-	for rest := s.Rows; len(rest) > 0; {
-		var row value.Value
-		if row, rest, err = value.DecodeBinary(rest); err != nil {
-			return nil, r.misfit(), nil
-		}
-		rows = append(rows, row)
+	if rows, err = s.decodeRows(); err != nil {
+		return nil, r.misfit(), nil
 	}
 	for _, w := range s.Writes {
 		row, abort, err := r.Write(w)
@@ -144,6 +156,17 @@ func (r *SQLRun) statement(ev *Evaluation, i int) (rows []value.Value, abort *Ab
 	}
 	abort, err = r.endExpecting(s.Expect, len(s.Writes))
 	return rows, abort, err
+}
+
+func (s *Statement) decodeRows() (rows []value.Value, err error) {
+	for rest := s.Rows; len(rest) > 0; {
+		var row value.Value
+		if row, rest, err = value.DecodeBinary(rest); err != nil {
+			return nil, err
+		}
+		rows = append(rows, row)
+	}
+	return rows, nil
 }
 
 func (r *SQLRun) endExpecting(expect int64, changes int) (*Abort, error) {

@@ -56,6 +56,9 @@ func compileFormula(t *Table, c tree.Cursor, env *lang.Env, want *lang.Type, con
 	return f
 }
 
+// Uses reports whether a formula reads a column of the row. It may be nil.
+func (f *Formula) Uses(column int) bool { return f != nil && slices.Contains(f.columns, column) }
+
 func (f *Formula) folds() bool { return f != nil && f.expr.Folds() }
 
 // eval returns null, and no fault, if the expression meets a null and that is allowed.
@@ -174,7 +177,7 @@ func (e *evolution) renumberComputed(t, before *Table, l *TableLayout, renumbere
 
 // InFormula reports whether a computed column or the where of an index uses a column.
 func (t *Table) InFormula(column int) bool {
-	return slices.ContainsFunc(t.formulas(), func(f *Formula) bool { return slices.Contains(f.columns, column) })
+	return slices.ContainsFunc(t.formulas(), func(f *Formula) bool { return f.Uses(column) })
 }
 
 // ConditionsCost returns what it costs to find the index entries of a stored row.

@@ -11,7 +11,7 @@ import (
 )
 
 // allowedFunctions lists the functions that only compute a value. A new version of SQLite adds
-// none by itself. json_patch is missing because it takes quadratic time and can't be interrupted.
+// none by itself.
 var allowedFunctions = strings.Fields(`
 	abs char coalesce concat concat_ws format glob hex if ifnull iif instr length like likelihood likely
 	lower ltrim max min nullif octet_length printf quote random randomblob replace round rtrim sign
@@ -23,9 +23,45 @@ var allowedFunctions = strings.Fields(`
 	acos acosh asin asinh atan atan2 atanh ceil ceiling cos cosh degrees exp floor ln log log10 log2 mod
 	pi pow power radians sin sinh sqrt tan tanh trunc
 	-> ->> json json_array json_array_length json_error_position json_extract json_group_array
-	json_group_object json_insert json_object json_pretty json_quote json_remove
+	json_group_object json_insert json_object json_patch json_pretty json_quote json_remove
 	json_replace json_set json_type json_valid
 	bytes decimal div duration timestamp`)
+
+const (
+	asChanges = "the result of each statement has its changes, and expect_changes checks them"
+	asParent  = "write returning id in a transaction function, or (select max(id) from TABLE) in a later statement of the same transaction"
+)
+
+// functionAlternatives has a way for the functions that SQLite has, but SQL refuses.
+var functionAlternatives = map[string]string{
+	"changes": asChanges, "total_changes": asChanges, "last_insert_rowid": asParent,
+	"match": "write like or glob", "unistr_quote": "write quote(x)", "json_array_insert": "append with json_insert(x, '$[#]', item)",
+	"percentile": "write percentile_cont(x, 0.9)", "percentile_disc": "write percentile_cont(x, 0.9), or order by x limit 1 offset N",
+	"mode": "write group by x order by count(*) desc limit 1", "every": "write min(x)", "some": "write max(x)",
+	"regexp": "write like or glob", "regexpi": "write like", "cbrt": "write pow(x, 1.0 / 3)", "cot": "write 1 / tan(x)",
+	"base64":  "bytes(x) reads base64, and answers have bytes in that form",
+	"bit_and": "write min(x & 4) for each bit", "bit_or": "write max(x & 4) for each bit", "bit_xor": "write sum(x >> 2 & 1) % 2 for each bit",
+}
+
+// insteadOf explains why a function is refused, and what works.
+func insteadOf(function string) string {
+	asText := strings.Replace(function, "jsonb", "json", 1)
+	switch {
+	case functionAlternatives[function] != "":
+		return functionAlternatives[function]
+	case asText != function && slices.Contains(allowedFunctions, asText):
+		return "SQL has JSON only as text, so write " + asText
+	case asText != function:
+		return insteadOf(asText)
+	case strings.HasPrefix(function, "decimal_"):
+		return "operators, comparisons and sum are exact for decimal(x)"
+	case strings.HasPrefix(function, "ieee754"):
+		return "printf('%!.17g', x) shows all digits of a double"
+	case strings.HasPrefix(function, "regr_"), strings.HasPrefix(function, "skewness"), strings.HasPrefix(function, "kurtosis"):
+		return "compute it from avg, var_pop, covar_pop and corr"
+	}
+	return "it concerns the inner workings of SQL, and no values of the group's tables"
+}
 
 var tableFunctions = []string{"json_each", "json_tree", "generate_series"}
 
@@ -42,7 +78,7 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, first, second, _, 
 		err = invalid("SQL can only read the tables of the group's schema: %s", c.tableNames())
 	case isInternal(second) && c.run.statement.adapted:
 	case !slices.Contains(allowedFunctions, second):
-		err = invalid("the function %s is not available: SQL can only compute values from the group's tables", second)
+		err = invalid("the function %s is not available: %s", second, insteadOf(second))
 	}
 	if c.run.fail(err) != nil {
 		return sqlite3.AUTH_DENY

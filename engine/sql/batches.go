@@ -38,10 +38,6 @@ type Preview struct {
 	Skippable bool `json:"skippable,omitempty"`
 }
 
-// windowed comes before the name of a table whose rows a batch limits to its windows. A statement that reads its own
-// table again sees all rows under the plain name.
-const windowed = "batch of "
-
 // checkBatched refuses a statement that no rows could make fit for batches, and finds the risks of another.
 func (w *writer) checkBatched() error {
 	switch {

@@ -59,7 +59,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 	for range maxPasses {
 		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, terms: map[ast.Expr][]operand{}, named: map[*ast.TableRef]bool{},
 			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed, noLoose: noLoose, plainCasts: map[ast.Expr]int{}}
-		a.uses, a.decimalUses = map[int]int{}, map[int]int{}
+		a.uses, a.decimalUses, a.documentUses = map[int]int{}, map[int]int{}, map[int]int{}
 		if columns := a.query(s.tree, nil); a.noRoom && !noLoose {
 			noLoose = true
 			clear(assumed)
@@ -72,6 +72,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 					s.kinds[i] = cmp.Or(column.resultKind(), s.kinds[i])
 				}
 			}
+			a.refuseRoundedLiterals()
 			s.adaptation = a.adaptation
 			return a.edits.apply(s.text), a.err
 		}
@@ -267,6 +268,9 @@ const plainNumber = fromNumber | fromYear | fromNumberLiteral | fromLongFraction
 // compare converts operands that are compared with each other. With keep, the operands are also
 // returned, or without an order the first one. Times are then only checked, and others may be packed.
 func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool) {
+	if a.compareDocuments(ordered, list, keep) {
+		return false
+	}
 	if !keep {
 		a.loosenBesideColumn(list)
 	}

@@ -145,7 +145,7 @@ func (c *conn) declare(list []token) error {
 			//lint:ignore SA1019 its replacement needs Go 1.27
 			err := sqlite3.CreateModule(c.db, name, nil, func(db *sqlite3.Conn, _, _, _ string, _ ...string) (*table, error) {
 				virtual := newTable(c, t)
-				virtual.windowed = strings.HasPrefix(name, windowed)
+				virtual.isWritten = strings.HasPrefix(name, writtenPrefix)
 				return virtual, db.DeclareVTab(virtual.declaration())
 			})
 			if err != nil {
@@ -165,7 +165,7 @@ func (c *conn) table(name string) *schema.Table {
 	if c.schema == nil {
 		return nil
 	}
-	return c.schema.Table(strings.TrimPrefix(name, windowed))
+	return c.schema.Table(strings.TrimPrefix(name, writtenPrefix))
 }
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.

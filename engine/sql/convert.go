@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -29,10 +30,11 @@ type adaptation struct {
 	lists       []int // the numbers of the parameters that json_each reads
 	modifiers   []int // and of those that are modifiers of date functions
 
-	uses, decimalUses map[int]int // of each parameter
+	uses, decimalUses, documentUses map[int]int // of each parameter
 	// detours means that a parameter may become a decimal after SQLite has read it as a number.
-	// listDetours means the same for the numbers within a parameter's JSON.
+	// listDetours means the same for the numbers within given JSON.
 	detours, listDetours bool
+	givenJSON            givenJSON
 	results              []*conversion // for the doubles in each column with decimals; may be empty
 
 	warnings []string
@@ -81,6 +83,8 @@ type conversion struct {
 	toward    int64 // as in operand
 	// ofParam means that a decimal may come from a parameter by a detour, such as a subquery.
 	ofParam bool
+	// spelled means that a double may come from digits that somebody has written.
+	spelled bool
 }
 
 // instant returns text that sorts among timestamps like the time that a number stands for.
@@ -130,6 +134,9 @@ func (c *conversion) apply(v value.Value) (value.Value, error) {
 	}
 	if c.kind == lang.KDecimal {
 		return c.decimal(v)
+	}
+	if c.kind == lang.KJSON {
+		return c.document(v), nil
 	}
 	if v.Kind() != value.String {
 		return c.number(v)
@@ -313,7 +320,10 @@ func (c conversion) literal(l *ast.Literal) (string, error) {
 		if i, err := strconv.ParseInt(l.Value, 10, 64); err == nil {
 			v = value.OfInt(i)
 		} else {
-			f, _ := strconv.ParseFloat(l.Value, 64)
+			f, err := strconv.ParseFloat(l.Value, 64)
+			if errors.Is(err, strconv.ErrSyntax) { // such as 0x10, which SQLite reads
+				return "", nil
+			}
 			v = value.OfDouble(min(f, math.MaxFloat64))
 		}
 	case l.Kind != ast.LitString && c.kind != lang.KUint && c.kind != lang.KTimestamp:
@@ -370,6 +380,9 @@ func (c *conn) converted(ctx sqlite3.Context, args ...sqlite3.Value) {
 
 // adaptArguments checks the values of parameters, and keeps SQLite from rounding the uints in lists.
 func (a *adaptation) adaptArguments(args []value.Value) error {
+	if err := spellBools(args, a.documentUses, a.uses); err != nil {
+		return err
+	}
 	for _, check := range a.checks {
 		if _, err := a.conversions[check.conversion].apply(args[check.param-1]); err != nil {
 			return err

@@ -76,7 +76,7 @@ func (c *cursor) open(p *plan) (err error) {
 	if err := c.Close(); err != nil {
 		return err
 	}
-	if c.rows, err = c.run.open(c.table.Table, p.index); err != nil {
+	if c.rows, err = c.run.open(c.table, p.index); err != nil {
 		return err
 	}
 	if !c.table.inWindows() {

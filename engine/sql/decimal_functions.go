@@ -78,8 +78,11 @@ func (c *conversion) decimal(v value.Value) (value.Value, error) {
 	}
 	switch d, err := decimalOf(v); {
 	case v.Kind() == value.Double && c.rounded:
-		return value.Value{}, invalid("%s has the double %s, which doesn't mix with decimals: write the number in quotes, "+
-			"or convert one side with decimal(x) or cast(x as real)", c.name, value.AppendText(nil, v))
+		remedy := "convert one side with decimal(x) or cast(x as real)"
+		if c.spelled {
+			remedy = "write the number in quotes, or " + remedy
+		}
+		return value.Value{}, invalid("%s has the double %s, which doesn't mix with decimals: %s", c.name, value.AppendText(nil, v), remedy)
 	case err != nil && c.anyText && v.Kind() == value.String:
 		return value.OfString("~" + v.Str()), nil
 	case err != nil:
@@ -120,6 +123,9 @@ func (a *adaptation) keepDigits(args, written []value.Value) error {
 	for i, text := range written {
 		switch {
 		case args[i].Kind() == value.String && a.listDetours:
+			if !slices.Contains(a.givenJSON.params, i+1) && !a.givenJSON.mayHave(args[i].Str()) {
+				continue
+			}
 			if number := roundedNumber(args[i].Str()); number != "" {
 				return invalid("the number %.50s in a parameter may become a decimal after SQLite has rounded it: send it as a string", number)
 			}

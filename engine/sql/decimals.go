@@ -60,7 +60,7 @@ func (f form) withoutOrder() form {
 
 // toDecimal returns the conversion of these values.
 func (f form) toDecimal(name string) conversion {
-	return conversion{kind: lang.KDecimal, name: name, ofParam: f.has(fromParam),
+	return conversion{kind: lang.KDecimal, name: name, ofParam: f.has(fromParam), spelled: f.has(anyGiven | fromJSON),
 		rounded: !f.only(fromDecimal | fromNumberLiteral | fromTextLiteral | fromParam)}
 }
 
@@ -179,6 +179,9 @@ func (a *analysis) calculate(e ast.Expr, terms []operand) form {
 	switch e := e.(type) {
 	case *ast.CaseExpr:
 		return a.oneOfDecimals(terms)
+	case *ast.CastExpr:
+		a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.X.Pos()}}, " (")
+		a.edits.replace(part{ast.Span{Start: e.X.End(), Stop: e.End()}}, ") ")
 	case *ast.FuncCall:
 		if exactFunctions[lower(e.Name)] == nil {
 			return a.oneOfDecimals(terms)
@@ -315,6 +318,47 @@ func (a *analysis) decimalOf(o operand) {
 		a.detours = a.detours || param
 		return !a.detours
 	})
+}
+
+// givenJSON says which literals and parameters a statement takes apart.
+type givenJSON struct {
+	params   []int
+	literals []*ast.Literal
+	// isIndirect means that any of them may be, as through a subquery.
+	isIndirect bool
+}
+
+// note is for an expression from which items are taken.
+func (j *givenJSON) note(e ast.Expr, f form) {
+	switch e := bare(e).(type) {
+	case *ast.BindParam:
+		j.params = append(j.params, e.Number)
+	case *ast.Literal:
+		j.literals = append(j.literals, e)
+	default:
+		j.isIndirect = j.isIndirect || f.has(fromTextLiteral|fromParam)
+	}
+}
+
+// mayHave reports whether a text that isn't noted may be taken apart.
+func (j *givenJSON) mayHave(text string) bool {
+	text = strings.TrimSpace(text)
+	return j.isIndirect && (strings.HasPrefix(text, "[") || strings.HasPrefix(text, "{"))
+}
+
+// refuseRoundedLiterals is for JSON in the statement what keepDigits is for that in a parameter.
+func (a *analysis) refuseRoundedLiterals() {
+	if !a.listDetours {
+		return
+	}
+	for _, l := range nodesIn[*ast.Literal](a.statement.tree) {
+		if l.Kind != ast.LitString || !slices.Contains(a.givenJSON.literals, l) && !a.givenJSON.mayHave(l.Value) {
+			continue
+		}
+		if number := roundedNumber(l.Value); number != "" {
+			a.fail(invalid("the number %.50s in JSON may become a decimal after SQLite has rounded it: write it in double quotes", number))
+		}
+	}
 }
 
 // castToDecimal turns a cast into decimal(). A precision and a scale apply as in standard SQL.

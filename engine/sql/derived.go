@@ -19,6 +19,8 @@ type derived struct {
 	copies []copied // ascending
 	into   []target // for each column of the result, if they are written
 	given  []int    // the columns of a row that follow the author's parameters
+	// hasSubquery is for a statement about one written row. The written table then has its writtenPrefix.
+	hasSubquery bool
 }
 
 // copied says that a text continues like its source from two positions on.
@@ -42,6 +44,7 @@ type cut struct {
 // deriver writes a derived statement.
 type deriver struct {
 	derived
+	parsed string // the source without DEFAULT
 	buf    []byte
 	cuts   []cut // ascending
 	params int   // of the author
@@ -70,7 +73,7 @@ func (w *deriver) copy(n ast.Node) *deriver {
 	from := n.Pos()
 	until := func(end int) {
 		w.copies = append(w.copies, copied{len(w.buf), from})
-		w.add(w.source[from:end])
+		w.add(w.parsed[from:end])
 	}
 	for _, c := range w.cuts[sort.Search(len(w.cuts), func(i int) bool { return w.cuts[i].start >= from }):] {
 		if c.end > n.End() || len(w.buf) > maxTextBytes {

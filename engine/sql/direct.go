@@ -74,7 +74,10 @@ func (d *directWriter) values(s *ast.SelectStmt) {
 	if !d.require(ok && len(s.Cores) == 1 && s.With == nil) {
 		return
 	}
-	into := d.rows.into
+	into := givenIn(&d.write, 0, d.rows.into)
+	if !d.require(len(into) > 0) {
+		return
+	}
 	for i := range d.table.Columns { // a later statement can't read a default that has tx.revision
 		isGiven := slices.ContainsFunc(into, func(to target) bool { return to.column == i })
 		d.require(isGiven || !program.UsesRevision(d.table.Columns[i].Default))
@@ -83,8 +86,12 @@ func (d *directWriter) values(s *ast.SelectStmt) {
 	for _, to := range into {
 		d.statement.Set = append(d.statement.Set, program.ColumnValue{Column: program.OperandOf(d.table, to.column), Value: program.Sum{{}}})
 	}
-	for _, row := range values.Rows {
-		for i, e := range row {
+	for number, row := range values.Rows {
+		givesTheSame := slices.Equal(givenIn(&d.write, number, d.rows.into), into)
+		if !d.require(givesTheSame) {
+			return
+		}
+		for i, e := range givenIn(&d.write, number, row) {
 			d.rest = append(d.rest, d.constant(e, into[i], true))
 		}
 	}

@@ -333,22 +333,19 @@ func (g *guardedGroup) logAs(id entry.ID, t program.Typed) outcome.Reply {
 	return g.log(entry.AppendBatch(nil, &b))[0]
 }
 
-func (g *guardedGroup) evaluateAs(id entry.ID, body []byte) string {
-	judge := access.NewJudge(&directCallers, g.view.Compiled(), g.view.Compiled().Env().Plain(), true).WithUpkeep(true)
-	visible := func(t *schema.Table) (engine.RowFilter, error) {
-		pass, abort := judge.Read(g.who, g.nowMillis, t, &lang.Meter{Limit: program.CostLimit})
-		if abort != nil {
-			g.Fatal(abort)
-		}
-		return pass.RowFilter(t), nil
-	}
+func (g *guardedGroup) typedAs(id entry.ID, body []byte) (program.Typed, error) {
 	g.view.ExpectTime(g.nowMillis)
 	d := g.view.Draft(engine.DraftOptions{TimeMillis: g.nowMillis, ID: id, Access: engine.AccessPrint(directCallers.Append(nil))})
-	done, err := g.pool.Evaluate(d, must(ParseTransaction(body)), Options{Now: time.UnixMilli(g.nowMillis), Access: visible}, false)
+	done, err := g.pool.Evaluate(d, must(ParseTransaction(body)), Options{Now: time.UnixMilli(g.nowMillis), Access: g.visibleRows()}, false)
+	return done.Typed, err
+}
+
+func (g *guardedGroup) evaluateAs(id entry.ID, body []byte) string {
+	typed, err := g.typedAs(id, body)
 	if err != nil {
 		return "refused: " + err.Error()
 	}
-	return describe(g.logAs(id, done.Typed))
+	return describe(g.logAs(id, typed))
 }
 
 func (g *guardedGroup) contents() (all []string) {

@@ -95,8 +95,9 @@ var dialect = map[string]string{
 }
 
 const (
-	asComment = "a comment begins with --"
-	asQuote   = "a backslash escapes nothing, so write a quote within text twice, as in 'it''s'"
+	noIndexedBy = "INDEXED BY is not available, because the node chooses the index: leave it out, and see the choice with --explain"
+	asComment   = "a comment begins with --"
+	asQuote     = "a backslash escapes nothing, so write a quote within text twice, as in 'it''s'"
 )
 
 // spellingHint returns advice for the first comment or escape of another language in a text, or "". It is
@@ -124,6 +125,12 @@ func (c *conn) rejected(s *statement, err error) error {
 	detail := message(err)
 	if name, ok := strings.CutPrefix(detail, "no such table: "); ok {
 		return c.unknownTable(name)
+	}
+	if strings.HasPrefix(detail, "no such index: ") { // SQLite knows none of the schema's
+		return invalid("%s", noIndexedBy)
+	}
+	if strings.EqualFold(detail, `near "update": syntax error`) && s.hasWord("for") {
+		detail += "; " + writeDialect["for"]
 	}
 	if strings.HasSuffix(detail, "syntax error") || strings.HasPrefix(detail, "unrecognized token") {
 		detail += spellingHint(s.text)

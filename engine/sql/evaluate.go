@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"lockstep/engine"
@@ -100,13 +99,8 @@ func (e *evaluation) begin(s *Statement, batched bool) (err error) {
 	if e.args, err = s.numbered(e.params); err != nil {
 		return err
 	}
-	for i, v := range e.args.values {
-		if n := e.asJSON[i+1]; n > 0 && v.Kind() == value.Bool {
-			if n < e.uses[i+1] {
-				return invalid("parameter %d is a bool for a json column, and a number in its other uses: send it as two parameters", i+1)
-			}
-			e.args.values[i] = value.OfString(strconv.FormatBool(v.Bool()))
-		}
+	if err := spellBools(e.args.values, e.asJSON, e.uses); err != nil {
+		return err
 	}
 	for _, d := range e.checked() {
 		if d == nil || err != nil {
@@ -145,7 +139,7 @@ func (p *Pool) compileWrite(compiled *program.Compiled, o Options, text string, 
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	size := len(text) + len(w.shape) + w.direct.bytes() + 100
+	size := len(text) + 32*len(w.omitted) + len(w.shape) + w.direct.bytes() + 100
 	for _, d := range append(w.checked(), w.rows, w.count) {
 		size += d.bytes()
 	}
@@ -189,6 +183,9 @@ func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilt
 	o.unmerged = true                           // transactions read too few rows to pay for it
 	if o.inTransaction = true; e.byKey == nil { // the windows of a batch have their own limit
 		o.rowsBefore = e.rowsRead
+	}
+	if r.derived != nil && r.derived.hasSubquery {
+		o.subqueryView = e.draft.ViewBeforeStatement
 	}
 	if o.Access = access; e.Poll != nil {
 		o.Poll = func(cost uint64) error { return e.Poll(e.cost + cost) }
@@ -267,13 +264,13 @@ func (e *evaluation) emptyRow() newRow {
 	return newRow{fields: make([]value.Value, len(e.table.Columns)), given: make([]bool, len(e.table.Columns))}
 }
 
-// read returns the present row of a derived statement.
-func (e *evaluation) read(rows *Rows, into []target, inserts bool) newRow {
-	row, values := e.emptyRow(), rows.Values()
-	if last := len(into) - 1; into[last].column == e.table.RevisionIndex() {
+// read returns a row of a derived statement.
+func (e *evaluation) read(into []target, values []value.Value, misfit string, inserts bool) newRow {
+	row := e.emptyRow()
+	if last := len(into) - 1; last >= 0 && into[last].column == e.table.RevisionIndex() {
 		row.revision, into = values[last].Int(), into[:last]
 	}
-	if row.misfit = cmp.Or(rows.misfit, fill(into, values, row.fields, row.given, inserts)); !inserts {
+	if row.misfit = cmp.Or(misfit, fill(into, values, row.fields, row.given, inserts)); !inserts {
 		row.key = string(keys.AppendTuple(make([]byte, 0, 64), values[:len(e.table.Key)]))
 	}
 	return row
@@ -297,7 +294,8 @@ func (e *evaluation) find(found []newRow, most, mostBytes int) ([]newRow, error)
 	}
 	places := map[string]int{}
 	err := e.each(e.rows.request(e.args, nil), false, func(rows *Rows) error {
-		row := e.read(rows, e.rows.into, e.kind == program.Insert)
+		into, values := givenIn(e.write, len(found), e.rows.into), givenIn(e.write, len(found), rows.Values())
+		row := e.read(into, values, rows.misfit, e.kind == program.Insert)
 		if at, again := places[row.key]; again {
 			if !slices.EqualFunc(found[at].fields, row.fields, value.Equal) {
 				found[at].misfit = "FROM has several rows with different values for the row " + program.KeyText(rows.Values()[:len(e.table.Key)]) +

@@ -3,7 +3,9 @@ package sql
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"math"
 	"strconv"
 	"unicode/utf8"
 
@@ -46,11 +48,40 @@ func (r *Rows) stepInto(into []target) error {
 			if given := valueOf(v); !given.IsNull() {
 				shown = string(value.AppendJSON(nil, given))
 			}
-			r.misfit = fmt.Sprintf("%s.%s has the type %s, and %.60s doesn't fit: %s", to.table.Name, c.Name, c.Type.Kind, shown, fitHints[kindOf(to.table, to.column)])
+			r.misfit = fmt.Sprintf("%s.%s has the type %s, and %.60s doesn't fit: %s", to.table.Name, c.Name, c.Type.Kind, shown, to.hint(v))
 		}
 		size += memoryOf(r.values[i])
 	}
 	return r.run.chargeBulk(uint64(size / copiedPerCost))
+}
+
+// hint says what to do about a value that doesn't fit.
+func (to target) hint(v sqlite3.Value) string {
+	kind := kindOf(to.table, to.column)
+	isText := v.Type() == sqlite3.TEXT
+	isWhole := kind == lang.KInt || kind == lang.KUint || kind == lang.KDuration
+	switch {
+	case isText && !utf8.Valid(v.RawText()):
+		return "it is no UTF-8, so store it in a bytes column"
+	case isText && kind == lang.KJSON && json.Valid(v.RawText()):
+		return whyNoDocument(v.RawText())
+	case isText && kind == lang.KJSON && bytes.IndexAny(v.RawText(), "[{") == 0:
+		if _, err := value.FromJSON(v.RawText()); err != nil {
+			return fmt.Sprintf("%v; correct that, or let json(x) read JSON5", err)
+		}
+	case v.Type() == sqlite3.FLOAT && isWhole && math.Abs(v.Float()) > value.MaxSafeInt:
+		return "it is a rounded double, as after an overflow: keep the value in the type's range, and calculate with decimal(x), which is exact"
+	}
+	return fitHints[kind]
+}
+
+// whyNoDocument explains why a json column can't hold some valid JSON.
+func whyNoDocument(text []byte) string {
+	const asString = "store the text in a string column, which SQL's JSON functions read too"
+	if _, err := value.FromJSON(text); err != nil {
+		return fmt.Sprintf("%v; change that part, or %s", err, asString)
+	}
+	return fmt.Sprintf("a document has at most %d values and names, and %d MiB of text; split it into rows, or %s", value.MaxNodes, value.MaxBytes>>20, asString)
 }
 
 // fit converts a value if that loses nothing. Text may have the form that answers have.

@@ -171,7 +171,7 @@ func (c *cursor) hashTable() (h *hashTable, err error) {
 		return nil, err
 	}
 	// The statement didn't ask for these rows, so they don't count towards its limit.
-	rows := c.run.view.Cursor(c.table.Table, nil, nil, func() error { return c.run.charge(rowCost) })
+	rows := c.table.view().Cursor(c.table.Table, nil, nil, func() error { return c.run.charge(rowCost) })
 	if !c.table.inWindows() {
 		rows.IgnoreWindow()
 	}

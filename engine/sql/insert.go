@@ -211,18 +211,31 @@ func (w *writer) upsert(s *ast.Upsert) (u upsert, err error) {
 	if lower(hides) == "excluded" {
 		return u, w.invalidAt(hides, "excluded is the row that wasn't inserted: give the table another alias")
 	}
+	if ref := namesExcluded(s); ref != nil && w.alias == nil && lower(w.name.Name) == "excluded" {
+		return u, w.invalidAt(ref, "excluded may be the table or the row that wasn't inserted: give the table an alias, as in insert into excluded as t")
+	}
 	d := w.withExcluded(s)
 	w.selectKey(d)
 	values, err := w.assign(d, s.Set)
 	if err != nil {
 		return u, err
 	}
-	if w.whereGiven(w.from(d)); s.Where != nil {
+	if w.fromOwnRow(d); s.Where != nil {
 		d.add(" and (").copy(s.Where).add(")")
 	}
 	u.update = d.done()
 	w.refuseAggregates(values, w.from, w.withExcluded(s))
 	return u, nil
+}
+
+// namesExcluded returns the first column of excluded in what a clause sets or tests, or nil.
+func namesExcluded(s *ast.Upsert) *ast.QualifiedRef {
+	for _, ref := range nodesIn[*ast.QualifiedRef](s) {
+		if len(ref.Parts) == 2 && lower(ref.Parts[0]) == "excluded" && ref.Pos() >= s.Set[0].Pos() {
+			return ref
+		}
+	}
+	return nil
 }
 
 func hasAll(list, wanted []schema.Comparison) bool {

@@ -86,7 +86,8 @@ func (a *analysis) mayBeDouble(o operand) bool {
 	case *ast.Literal, *ast.BindParam:
 		return false
 	}
-	if terms := a.terms[o.node]; terms != nil {
+	_, isCast := o.node.(*ast.CastExpr) // only a strict decimal makes that exact
+	if terms := a.terms[o.node]; terms != nil && !isCast {
 		return slices.ContainsFunc(terms, a.mayBeDouble)
 	}
 	return o.has(fromJSON|fromList) || o.is(floating) && !o.only(fromString|fromTextLiteral)

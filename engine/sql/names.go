@@ -119,6 +119,9 @@ func (n *names) respell(kind string, known []string, changes *edits) (map[string
 			key = kind + key
 		}
 		matches := byEssence[key]
+		if kind == "table" && strings.HasPrefix(written, writtenPrefix) && isKnown[written[len(writtenPrefix):]] {
+			continue
+		}
 		if len(matches) == 0 || isKnown[name.Name] || written == schema.RevisionField || len(matches) == 1 && isKnown[written] {
 			continue
 		}

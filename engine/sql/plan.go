@@ -24,14 +24,23 @@ type table struct {
 	kinds   []lang.Kind // by column of the schema
 	counted *statistics // for callers who see only some rows; nil until it is needed
 
-	windowed bool // its name has that prefix
-	merged   bool // a mergingTable reads it
+	isWritten bool // its name has the writtenPrefix
+	merged    bool // a mergingTable reads it
 }
 
 // inWindows reports whether it has the rows that a batch writes.
 func (t *table) inWindows() bool {
 	r := t.conn.run
-	return t.Table == r.byKey && t.windowed == r.rereadsByKey
+	return t.Table == r.byKey && t.isWritten == r.rereadsByKey
+}
+
+// view returns the state that it shows.
+func (t *table) view() *engine.View {
+	r := t.conn.run
+	if r.subqueryView == nil || t.isWritten {
+		return r.view
+	}
+	return r.subqueryView()
 }
 
 // columnsOf returns a table's key, and then its other columns in the order of the outline or by name.

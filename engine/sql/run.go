@@ -54,12 +54,15 @@ type Options struct {
 	// Ended is called after each statement of a transaction, also one that fails. So the caller can take its time.
 	Ended func(StatementUsage)
 
-	byKey         *schema.Table // is read without its indexes, for a batch
-	rereadsByKey  bool          // that applies only under its windowed name
+	byKey         *schema.Table       // is read without its indexes, for a batch
+	rereadsByKey  bool                // that applies only to its name with the writtenPrefix
+	subqueryView  func() *engine.View // for all tables without the writtenPrefix; nil: the usual view
 	inTransaction bool
 	rowsBefore    uint64      // that the transaction has read
 	merging       mergeBudget // zero: the usual one
 	unmerged      bool        // SQLite gets each row by itself
+
+	random *randomSource // nil outside of transaction functions
 }
 
 // run is the state of one execution of a statement.
@@ -153,14 +156,14 @@ func (r *run) checkAccess() error {
 }
 
 // open is the only way in which a statement gets rows.
-func (r *run) open(t *schema.Table, x *schema.Index) (*engine.Cursor, error) {
-	visible, err := r.filter(t)
+func (r *run) open(t *table, x *schema.Index) (*engine.Cursor, error) {
+	visible, err := r.filter(t.Table)
 	if err != nil {
 		return nil, err
 	}
-	c := r.view.Cursor(t, x, visible, r.countRow)
+	c := t.view().Cursor(t.Table, x, visible, r.countRow)
 	c.ReadAhead(r.IsIdle)
-	if r.statement.mentions[t.Name] > 1 { // a subquery often reads the same rows, for example for their total
+	if r.statement.mentions[t.Name] > 1 && !t.isWritten { // a subquery often reads the same rows, for example for their total
 		c.Share(&r.shared)
 	}
 	return c, nil

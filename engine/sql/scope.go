@@ -413,6 +413,7 @@ func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (c
 		return columns
 	}
 	if len(args) > 0 {
+		a.givenJSON.note(args[0], first)
 		if p, ok := bare(args[0]).(*ast.BindParam); ok {
 			a.lists = append(a.lists, p.Number)
 		}

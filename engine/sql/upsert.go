@@ -53,9 +53,16 @@ func (e *evaluation) proposed(row *newRow) (value.Value, error) {
 	refuse := func(column int, why string) (value.Value, error) {
 		return value.Value{}, &program.Abort{Code: program.CodeEvaluationError, Message: t.Name + "." + t.Columns[column].Name + why}
 	}
-	for _, c := range t.Sequences {
-		if !row.given[c] && t.InFormula(c) {
-			return refuse(c, " gets its number too late for ON CONFLICT, because a computed column or a partial index uses it: give it a value")
+	late := lateColumns(t, row.given)
+	for _, u := range e.upserts {
+		for _, x := range u.on {
+			if x == nil {
+				continue
+			}
+			if at := slices.IndexFunc(late, x.Where.Uses); at >= 0 {
+				return refuse(late[at], " gets its value too late for ON CONFLICT, because the condition of the index "+x.Name+
+					" uses it: give the sequence column a value, or name the columns of another index")
+			}
 		}
 	}
 	fields := append(slices.Clone(row.fields), value.OfInt(0))
@@ -63,6 +70,12 @@ func (e *evaluation) proposed(row *newRow) (value.Value, error) {
 		fields[c], _ = t.Columns[c].Fit(fields[c])
 	}
 	for _, c := range t.Computed {
+		if slices.Contains(late, c) {
+			if row.given[c] && !row.fields[c].IsNull() {
+				return refuse(c, " is computed from a number that the row doesn't have yet: leave it out")
+			}
+			continue
+		}
 		v, cost, err := t.Columns[c].Compute(value.CopyObject(t.RowType.Shape, fields))
 		if e.cost += cost; err != nil {
 			v = value.Value{}
@@ -74,6 +87,18 @@ func (e *evaluation) proposed(row *newRow) (value.Value, error) {
 	return value.OfObject(t.RowType.Shape, fields), nil
 }
 
+// lateColumns returns those that a row gets only when it is inserted: numbers, and what is computed from them.
+func lateColumns(t *schema.Table, given []bool) []int {
+	numbers := slices.DeleteFunc(slices.Clone(t.Sequences), func(c int) bool { return given[c] })
+	late := slices.Clone(numbers)
+	for _, c := range t.Computed {
+		if slices.ContainsFunc(numbers, t.Columns[c].Computed.Uses) {
+			late = append(late, c)
+		}
+	}
+	return late
+}
+
 // conflicting returns the fields of the row that has the same values in a key or index, even if the caller may not see it.
 // It finds none if those values alone hide a row. The log then refuses the new one.
 func (e *evaluation) conflicting(x *schema.Index, row *newRow) (old []value.Value, err error) {
@@ -83,7 +108,8 @@ func (e *evaluation) conflicting(x *schema.Index, row *newRow) (old []value.Valu
 		if r.Equal = append(r.Equal, v); v.IsNull() || misfit != nil { // or a new number
 			return nil, nil
 		}
-		if e.numbered && t.Columns[column].Sequence { // an earlier row may get this number
+		isFromNumber := t.Columns[column].Sequence || slices.ContainsFunc(t.Sequences, t.Columns[column].Computed.Uses)
+		if e.numbered && isFromNumber { // an earlier row may get this value
 			err = cmp.Or(err, e.draft.Read(t, true))
 		}
 	}
@@ -121,7 +147,7 @@ func (e *evaluation) resolve(u upsert, old []value.Value, excluded *newRow) erro
 	var changed *newRow
 	if err == nil {
 		err = e.each(u.update.request(e.args, given), true, func(rows *Rows) error {
-			changed = new(e.read(rows, u.update.into, false))
+			changed = new(e.read(u.update.into, rows.Values(), rows.misfit, false))
 			return nil
 		})
 	}

@@ -20,6 +20,10 @@ import (
 // SQLite never writes. A statement that does becomes a SELECT of the rows to write, so names, types and
 // rights are those of queries: "update t set a = E where W" is "select KEY, E from t where W".
 
+// writtenPrefix comes before the name of the written table, if a statement may read that again. Under its plain name,
+// the table then has all rows as they were. With the prefix, it has the windows of a batch, or the rows as they are written.
+const writtenPrefix = "(written) "
+
 // write is a compiled INSERT, UPDATE or DELETE. It is immutable.
 type write struct {
 	table  *schema.Table // nil: the statement is a SELECT
@@ -34,7 +38,8 @@ type write struct {
 	joins   bool       // it has FROM, so a row may be found twice
 	others  []*derived // only prepared, so that an error doesn't depend on the rows
 	upserts []upsert
-	direct  *direct // nil unless the log can evaluate it
+	omitted map[cell]bool // those that are DEFAULT
+	direct  *direct       // nil unless the log can evaluate it
 
 	// These are for a run.
 	meaning  int64 // see program.RunProgress
@@ -63,8 +68,9 @@ func (w *write) checked() []*derived {
 // writer compiles one statement.
 type writer struct {
 	write
-	conn    *conn // it is never opened
-	source  string
+	conn    *conn  // it is never opened
+	source  string // as the parser has it
+	written string // by its author; it has the same positions
 	batched bool
 	cuts    []cut
 	tree    ast.Node
@@ -74,55 +80,6 @@ type writer struct {
 	name      *ast.QualifiedName
 	alias     *ast.Ident
 	returning []*ast.ResultColumn
-}
-
-// writeAlternatives says for other kinds of statements how to do the same in Lockstep.
-var writeAlternatives = map[string]string{
-	"replace": asUpsert, "truncate": "write delete from TABLE, with lockstep sql --write --batches if it is large",
-	"merge": asUpsert, "begin": asStatements, "start": asStatements, "commit": asStatements, "end": asStatements,
-	"rollback": asStatements, "savepoint": asStatements, "release": asStatements,
-}
-
-const (
-	asUpsert     = "write insert … on conflict do update set …"
-	asStatements = "a transaction is one request with all its statements; let expect_changes or a condition decide instead of the client, or write a procedure"
-)
-
-// writeDialect has SQLite's forms for the words of other databases at which the parser of a write stops.
-var writeDialect = map[string]string{
-	"default": "leave out the column to get its default", "using": "write where KEY in (select …)",
-	"do": "write where true before the ON CONFLICT of a SELECT", "constraint": "name the columns, as in on conflict (id)",
-	"for": "leave out FOR UPDATE, because every transaction is serializable", "%": "a parameter is ?, $1 or :name",
-	"delete": noWriteInWith, "update": noWriteInWith, "insert": noWriteInWith,
-	"(": "if this names the columns of a table, write with v(a, b) as (values …)", ".": "SET takes a column without its table",
-}
-
-const noWriteInWith = "WITH can't write, and each statement needs its own item or semicolon"
-
-// syntaxHint returns advice for an error at a token, or "".
-func syntaxHint(list []token, at int) string {
-	word := func(i int) string {
-		if i < 0 || i >= len(list) {
-			return ""
-		}
-		return foldCase(list[i].text)
-	}
-	switch {
-	case at == 2 && word(0) == "update" && word(3) == "set", at == 3 && word(0) == "delete" && word(4) == "where":
-		return "; write AS before an alias"
-	case word(at) == "on" && word(at+1) == "constraint":
-		return "; " + writeDialect["constraint"]
-	case word(at) == "." && word(at+2) != "=", word(at) == "(" && word(at-2) != "as" && word(at-2) != ")":
-		return ""
-	case writeDialect[word(at)] != "":
-		return "; " + writeDialect[word(at)]
-	}
-	for _, near := range []string{word(at), word(at - 1)} {
-		if dialect[near] != "" {
-			return fmt.Sprintf("; for %q, SQLite has %s", near, dialect[near])
-		}
-	}
-	return ""
 }
 
 // compileWrite parses a statement. batched adds the revisions to its rows, and keeps its table in the outermost loop.
@@ -142,16 +99,18 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 		return nil, invalid("only INSERT, UPDATE, DELETE and SELECT are allowed, not %.40q: %s", word,
 			cmp.Or(writeAlternatives[word], alternatives[word], "begin with one of these, or with WITH"))
 	}
+	written := text
+	text, defaults := withoutDefaults(written, list)
 	trees, err := parser.Options{UpdateDeleteLimit: true}.ParseString(text)
 	if wrong, ok := errors.AsType[*parser.Error](err); ok {
 		at := min(max(wrong.Offset, 0), len(text))
 		hint := cmp.Or(spellingHint(text), syntaxHint(list, len(tokens(text[:at]))))
-		return nil, placed(wrong.Message+hint, text, at)
+		return nil, placed(wrong.Message+hint, written, at)
 	} else if err != nil || len(trees) != 1 {
 		return nil, invalid("the text has more than one statement: give each its own item in statements")
 	}
-	w := &writer{write: write{uses: map[int]int{}, asJSON: map[int]int{}}, conn: c, source: text, batched: batched, tree: trees[0]}
-	if err := w.numberParams(trees[0]); err != nil {
+	w := &writer{write: write{uses: map[int]int{}, asJSON: map[int]int{}}, conn: c, source: text, written: written, batched: batched, tree: trees[0]}
+	if err := cmp.Or(w.numberParams(trees[0]), w.placeDefaults(defaults)); err != nil {
 		return nil, err
 	}
 	switch s := trees[0].(type) {
@@ -186,7 +145,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 }
 
 func (w *writer) invalidAt(n ast.Node, format string, args ...any) error {
-	return placed(fmt.Sprintf(format, args...), w.source, n.Pos())
+	return placed(fmt.Sprintf(format, args...), w.written, n.Pos())
 }
 
 // numberParams gives each parameter its number, because a derived statement has only some of them.
@@ -210,7 +169,7 @@ func (w *writer) numberParams(tree ast.Node) (err error) {
 
 // derive begins a statement with the author's WITH.
 func (w *writer) derive() *deriver {
-	d := &deriver{derived: derived{source: w.source}, cuts: w.cuts, params: len(w.params)}
+	d := &deriver{derived: derived{source: w.written}, parsed: w.source, cuts: w.cuts, params: len(w.params)}
 	if w.with != nil {
 		d.copy(w.with).add(" ")
 	}
@@ -268,12 +227,25 @@ func (w *writer) column(name *ast.Ident, listed []target) (target, error) {
 // from adds the written table. The prefix keeps a query in WITH from hiding it.
 func (w *writer) from(d *deriver) *deriver {
 	if w.rereads {
-		return d.add(" from main.", sqlite3.QuoteIdentifier(windowed+w.table.Name), " as ").copy(cmp.Or(w.alias, w.name.Name))
+		return w.fromWritten(d)
 	}
 	if d.add(" from main.").copy(w.name.Name); w.alias != nil {
 		d.add(" as ").copy(w.alias)
 	}
 	return d
+}
+
+func (w *writer) fromWritten(d *deriver) *deriver {
+	return d.add(" from main.", sqlite3.QuoteIdentifier(writtenPrefix+w.table.Name), " as ").copy(cmp.Or(w.alias, w.name.Name))
+}
+
+// fromOwnRow selects the given row as the statement has written it. Subqueries see the table as it was before.
+func (w *writer) fromOwnRow(d *deriver) *deriver {
+	d.hasSubquery = slices.ContainsFunc(nodesIn[*ast.QualifiedName](w.tree), func(n *ast.QualifiedName) bool { return n != w.name })
+	if d.hasSubquery {
+		return w.whereGiven(w.fromWritten(d))
+	}
+	return w.whereGiven(w.from(d))
 }
 
 // own names a column of the written table.
@@ -381,7 +353,7 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 	case s.OrConflict != ast.ConflictDefault && s.OrConflict != ast.ConflictAbort && s.OrConflict != ast.ConflictRollback:
 		return invalid("UPDATE OR %s is not available, because an error aborts the whole transaction: exclude the rows with a condition", s.OrConflict)
 	case s.IndexedBy != nil:
-		return w.invalidAt(s.IndexedBy, "INDEXED BY is not available: leave it out")
+		return w.invalidAt(s.IndexedBy, "%s", noIndexedBy)
 	case w.batched && (s.Limit != nil || s.OrderBy != nil):
 		return invalid("a statement in batches can't have ORDER BY or LIMIT, which would apply to each batch: choose the rows with a condition")
 	case s.Limit != nil && s.From != nil:
@@ -479,7 +451,7 @@ func (w *writer) compileReturning() error {
 		}
 	}
 	if computed != nil {
-		w.plain, w.computed = nil, w.whereGiven(w.from(d)).done()
+		w.plain, w.computed = nil, w.fromOwnRow(d).done()
 		w.refuseAggregates(computed, w.from, w.derive())
 	}
 	return nil

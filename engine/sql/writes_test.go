@@ -142,22 +142,7 @@ func (p *pair) inSQLite(list []generated) (results []statementResult, err error)
 	before := p.number
 	must(0, p.native.Exec("begin"))
 	for _, s := range list {
-		var r statementResult
-		var matched [][]any
-		if s.matched != "" {
-			matched = must(p.runNative(s.matched, nil))
-		}
-		if r.Rows, err = p.runNative(s.text, s.params); !s.ordered {
-			r.Changes = int(p.native.Changes())
-		}
-		if s.matched != "" {
-			if r.Changes = len(matched); r.Rows != nil {
-				r.Rows = matched
-			}
-		}
-		if err == nil && s.expect >= 0 && s.expect != r.Changes {
-			err = errors.New("unexpected changes")
-		}
+		r, err := p.statementInSQLite(s)
 		if err != nil {
 			p.number = before
 			must(0, p.native.Exec("rollback"))
@@ -166,6 +151,25 @@ func (p *pair) inSQLite(list []generated) (results []statementResult, err error)
 		results = append(results, r)
 	}
 	return results, p.native.Exec("commit")
+}
+
+func (p *pair) statementInSQLite(s generated) (r statementResult, err error) {
+	var matched [][]any
+	if s.matched != "" {
+		matched = must(p.runNative(s.matched, nil))
+	}
+	if r.Rows, err = p.runNative(s.text, s.params); !s.ordered {
+		r.Changes = int(p.native.Changes())
+	}
+	if s.matched != "" {
+		if r.Changes = len(matched); r.Rows != nil {
+			r.Rows = matched
+		}
+	}
+	if err == nil && s.expect >= 0 && s.expect != r.Changes {
+		err = errors.New("unexpected changes")
+	}
+	return r, err
 }
 
 var clubDump = func() string {
@@ -223,8 +227,13 @@ func (p *pair) log(tx pending) {
 	default:
 		p.tally["stale"]++
 	}
+	p.compareRows(tx.body)
+}
+
+// compareRows also tells the author which rows there are.
+func (p *pair) compareRows(after []byte) {
 	var tables []string
-	must(0, json.Unmarshal([]byte(p.sameRows(p.native, clubDump, tx.body)[0]), &tables))
+	must(0, json.Unmarshal([]byte(p.sameRows(p.native, clubDump, after)[0]), &tables))
 	for i, t := range clubTables {
 		p.author.rows[t.name] = strings.Fields(tables[i])
 	}

@@ -108,6 +108,7 @@ var rules = [...]rule{
 	{"fenced", 409, "The task is held under another epoch", false, notApplied, false},
 	{"row_held", 409, "A transaction across groups holds the rows", true, notApplied, true},
 	{"contended", 409, "Other transactions kept changing what it read", false, notApplied, false},
+	{"results_changed", 409, "What the function has seen has changed", false, notApplied, false},
 	{"already_committed", 409, "The transaction has already committed", false, notApplied, false},
 	{"lease_lost", 409, "The receipt is no longer valid", false, notApplied, false},
 	{"topic_full", 409, "The topic is full", false, notApplied, false},

@@ -131,6 +131,9 @@ POST /v1/groups/bank/sql  {"sql": "select *, null from accounts where id = ?", "
 POST /v1/groups/bank/watch  {"queries": [{"sql": {"sql": "select 1"}, "hash": "old"}, {"query": {"procedure": "balance", "params": {"id": "nobody"}}}]}
 POST /v1/groups/bank/execute  {"id": "sql", "statements": [{"sql": "update accounts set balance = balance where id = ? returning *", "params": ["a"], "expect_changes": 1}]}
 POST /v1/groups/bank/execute  {"statements": [{"sql": "update accounts set balance = balance"}], "batches": {"run": 1, "rows": 10, "skip_failed": true}}
+POST /v1/groups/bank/evaluate  {"id": "function", "statements": [{"sql": "select 1"}, {"rollback_to": 0}, {"sql": "delete from accounts", "expect_changes": 99}]}
+POST /v1/groups/bank/execute  {"id": "function", "attempt": "first", "statements": []}
+POST /v1/groups/bank/evaluate  {"id": "function", "statements": [{"sql": "select 1"}]}
 POST /v1/groups/bank/dry-run?trace=true  {"steps": [{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": 1}}}, {"emit": {"topic": "tried", "value": 1}}, {"forget": {"id": "'x'"}}]}
 POST /v1/groups/bank/query?explain=true  {"procedure": "balance", "params": {"id": "a"}}
 POST /v1/groups/bank/transactions  {"import": {"table": "accounts", "id": "first", "to": 1}}

@@ -147,7 +147,7 @@ func (n *Node) newRouter() error {
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
 	cfg.Across, cfg.Covers = n.repairer, n.across.Groups
 	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
-	cfg.PrimaryAddress = n.monitor.PrimaryAddress
+	cfg.PrimaryAddress, cfg.TicketKey = n.monitor.PrimaryAddress, n.authority.TicketKey
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.TextTypes = func() bool { return n.catalog.ClusterFormat() >= engine.FormatUpkeep }
 	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }

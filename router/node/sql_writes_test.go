@@ -140,7 +140,7 @@ func TestSQLWritesObeyRights(t *testing.T) {
 	} {
 		ann("POST", execute, statements("", text), 200, want)
 	}
-	ann("POST", execute, statements("", "insert into notes values (3, 'ann', 'b') returning (select count(*) from notes)"), 200, `"rows":[[2]]`)
+	ann("POST", execute, statements("", "insert into notes values (3, 'ann', 'b') returning (select count(*) from notes)"), 200, `"rows":[[1]]`)
 	for text, want := range map[string]string{
 		"update notes set owner = 'bob' where id = 1":                                                            "may not write the row",
 		"insert into notes values (4, 'bob', 'c')":                                                               "may not write the row",

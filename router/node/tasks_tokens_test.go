@@ -173,6 +173,7 @@ func TestSlowAFormerHolderIsFencedByItsToken(t *testing.T) {
 		s.expect(m, former, mailRequest{"GET", mailPath + "/files/report", "", ""}, 409, `"code":"fenced"`)
 		s.expect(m, former, mailRequest{"GET", mailPath + "/changes?follow=false", "", ""}, 409, `"code":"fenced"`)
 		s.expect(m, former, mailRequest{"POST", mailPath + "/sql", "", `{"sql": "select 1"}`}, 409, `"code":"fenced"`)
+		s.expect(m, former, mailRequest{"POST", mailPath + "/evaluate", "", `{"id": "f", "statements": [{"sql": "select 1"}]}`}, 409, `"code":"fenced"`)
 		s.expect(m, successor, mailRequest{"POST", mailPath + "/query", "", `{"steps": [{"scan": {"table": "sent", "as": "all"}}], "return": "all.map(r, r.id)"}`}, 200, "[1,2,3,4,5]")
 	}
 	awaitFenced(t, feed)

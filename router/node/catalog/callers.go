@@ -21,6 +21,7 @@ type callerRows struct {
 	roles     []callers.Role
 	keys      callers.Keys // of sessions
 	taskKeys  callers.Keys
+	ticketKey []byte
 	created   map[string]uint64 // the revisions that created tasks, by name
 	directory *callers.Directory
 }
@@ -49,6 +50,12 @@ func (c *Catalog) Directory() *callers.Directory {
 	}
 	return c.callers.directory
 }
+
+// TicketKeyID names the row of session_keys that has the secret for the tickets of transaction functions.
+const TicketKeyID = "tickets"
+
+// TicketKey returns that secret, or nil if there is none yet.
+func (c *Catalog) TicketKey() []byte { return c.callers.ticketKey }
 
 // SetDirectory sets the callers of a catalog that was not read from the system group.
 func (c *Catalog) SetDirectory(d *callers.Directory) { c.callers.directory = d }
@@ -83,6 +90,10 @@ func (c *Catalog) addRole(row value.Value) error {
 
 func (c *Catalog) addSessionKey(row value.Value) error {
 	id, keys := Text(row, "id"), &c.callers.keys
+	if id == TicketKeyID {
+		c.callers.ticketKey = []byte(Text(row, "key"))
+		return nil
+	}
 	if strings.HasPrefix(id, taskKeyPrefix) {
 		keys = &c.callers.taskKeys
 	}

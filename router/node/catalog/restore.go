@@ -72,11 +72,12 @@ func RestoredTables() []RestoredTable {
 	}
 }
 
-// Takes reports whether a row is restored. Task tokens must end with the nodes that signed them.
+// Takes reports whether a row is restored. Task tokens and tickets must end with the cluster that made them.
 func (t RestoredTable) Takes(row value.Value) bool {
 	switch t.Name {
 	case "session_keys":
-		return !strings.HasPrefix(Text(row, "id"), taskKeyPrefix)
+		id := Text(row, "id")
+		return !strings.HasPrefix(id, taskKeyPrefix) && id != TicketKeyID
 	case "counters":
 		return Number(row, "next") != 0 && slices.ContainsFunc(restoredCounters(), func(prefix string) bool { return strings.HasPrefix(Text(row, "name"), prefix) })
 	}
