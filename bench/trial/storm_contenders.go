@@ -24,15 +24,20 @@ const (
 	contendingClients = 4
 	contendedRows     = 3
 	contendedPause    = 100 * time.Millisecond
+	// functionsFormat is the first format with transaction functions.
+	functionsFormat = 9
 )
 
 // contenders are clients of a trial that increment the same few counters with certified writes,
-// like RunCertify's. Because counters only grow, each client also detects whether its session ever
+// like RunCertify's, and with transaction functions. Because counters only grow, each client also detects whether its session ever
 // goes back in time, whichever node it reads from.
 type contenders struct {
 	cluster *cluster.Cluster
 	run     string
 	seed    uint64
+
+	hasFunctions bool
+
 	added   [contendedRows]atomic.Int64 // the acknowledged increments
 	commits atomic.Int64
 	reads   atomic.Int64 // session reads
@@ -44,7 +49,10 @@ type contenders struct {
 func (c *contenders) row(i int) string { return fmt.Sprintf("%s-k%d", c.run, i) }
 
 // prepare sets all counters to 0.
-func (c *contenders) prepare(ctx context.Context) error {
+func (c *contenders) prepare(ctx context.Context) (err error) {
+	if c.hasFunctions, err = c.cluster.HasFormat(ctx, functionsFormat); err != nil {
+		return err
+	}
 	for i := range contendedRows {
 		doc := fmt.Appendf(nil, `{"procedure":"write","params":{"id":%q,"value":0}}`, c.row(i))
 		if _, err := c.cluster.Client().Transact(ctx, c.cluster.Group, doc, ""); err != nil {
@@ -71,7 +79,11 @@ func (c *contenders) client(ctx context.Context, number int, stop <-chan struct{
 		if err := session.read(ctx, nodes[random.IntN(len(nodes))], random.IntN(contendedRows)); err != nil {
 			return err
 		}
-		if err := session.increment(ctx, nodes[random.IntN(len(nodes))], random); err != nil {
+		increment := session.increment
+		if c.hasFunctions && random.IntN(2) == 0 {
+			increment = session.incrementInFunction
+		}
+		if err := increment(ctx, nodes[random.IntN(len(nodes))], random); err != nil {
 			return err
 		}
 		if harness.Stopped(stop) {
@@ -143,10 +155,39 @@ func (s *session) increment(ctx context.Context, node *client.Client, random *ra
 	if err != nil {
 		return fmt.Errorf("adding to a counter: %w", err)
 	}
+	s.noteIncrement(row, amount, wrote, done.Revision)
+	return nil
+}
+
+// incrementInFunction does the same in SQL.
+func (s *session) incrementInFunction(ctx context.Context, node *client.Client, random *rand.Rand) error {
+	row, amount := random.IntN(contendedRows), 1+random.Int64N(load.MaxAmount)
+	done, err := client.InTransaction(ctx, node, s.cluster.Group, "", func(tx *client.Tx) (int64, error) {
+		var now []counter
+		if err := tx.Select(ctx, &now, client.Statement{SQL: "select value from cells where id = ?", Params: []any{s.row(row)}}); err != nil {
+			return 0, err
+		}
+		if len(now) != 1 {
+			return 0, fmt.Errorf("counter %d has %d rows", row, len(now))
+		}
+		wrote := now[0].Value + amount
+		_, err := tx.Execute(ctx, client.Statement{SQL: "update cells set value = ? where id = ?", Params: []any{wrote, s.row(row)}})
+		return wrote, err
+	})
+	if client.HasCode(err, "contended") {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("adding to a counter in a function: %w", err)
+	}
+	s.noteIncrement(row, amount, done.Value, done.Outcome.Revision)
+	return nil
+}
+
+func (s *session) noteIncrement(row int, amount, wrote int64, revision uint64) {
 	s.added[row].Add(amount)
 	s.commits.Add(1)
-	s.seen, s.values[row] = max(s.seen, done.Revision), max(s.values[row], wrote)
-	return nil
+	s.seen, s.values[row] = max(s.seen, revision), max(s.values[row], wrote)
 }
 
 // check checks that each counter is the sum of its acknowledged increments and that no session went

@@ -37,25 +37,38 @@ func checkExecute(t *testing.T, server string) {
 }
 
 func checkSQLShellWrites(t *testing.T) {
-	const prompt, queueing, noSignal = "bank> ", "bank*> ", 0
+	const prompt, inTransaction, noSignal = "bank> ", "bank*> ", 0
+	for _, form := range []string{"json", "csv"} {
+		p, press := startSQLShell(t, "--write", "--history=", "-o", form)
+		press("begin; insert into checking (id, balance) values (7, 10);\r", inTransaction)
+		press("insert into checking (id, balance) values (7, 10);\r", inTransaction)
+		press("commit;\r", "nothing was committed", prompt)
+		press("\x04")
+		p.end(noSignal)
+	}
 	p, press := startSQLShell(t, "--write", "--history=")
-	press("begin;\r", "only queued", queueing)
-	press("insert into checking (id, balance) values (1, 10);\r", queueing)
-	press("update checking set balanse = 1;\r", queueing)
-	press("commit;\r", "statement 2 (update checking", "no column", prompt)
-	press("begin; insert into checking (id, balance) values (2, 10); begin;\r", "already begun", queueing)
-	press("commit;\r", "nothing was sent", prompt)
-	press("select typo; begin;\r", "1 statement did not run", queueing)
-	press("insert into checking (id, balance) values (5, 10);\r", queueing)
+	press("begin;\r", inTransaction)
+	press("insert into checking (id, balance) values (1, 10);\r", "1 row changed", inTransaction)
+	press("select balance + 31 as seen from checking;\r", "SEEN", "41", inTransaction)
+	press("update checking set balanse = 1;\r", "no column", inTransaction)
+	press("select 1;\r", "did not run", inTransaction)
+	press("commit;\r", "nothing was committed", prompt)
+	press("begin; select count(*) as n from checking; insert into checking (id, balance) values (6, 10);\r", "1 row changed", inTransaction)
+	must(t, "sql", "bank", "--write", "insert into checking (id, balance) values (0, 10)")
+	press("commit;\r", "is different now", prompt)
+	press("begin; insert into checking (id, balance) values (2, 10); begin;\r", "already begun", inTransaction)
+	press("commit;\r", "nothing was committed", prompt)
+	press("select typo; begin;\r", "1 statement did not run", inTransaction)
+	press("insert into checking (id, balance) values (5, 10);\r", inTransaction)
 	press("rollback;\r", prompt)
 	press("begin; insert into checking (id, balance) values (3, 10); commit;\r", "1 row changed", "committed", prompt)
 	press("insert into checking (id, balance) values (4, 10);\r", "committed", prompt)
-	press("begin; delete from checking;\r", queueing)
+	press("begin; delete from checking;\r", inTransaction)
 	press("\x04", "has no COMMIT")
 	if code := p.end(noSignal); code != cli.ExitRefused {
 		t.Errorf("exit code %d after an unfinished BEGIN", code)
 	}
-	if got := must(t, "sql", "bank", "select id from checking"); got != "ID\n3\n4\n" {
+	if got := must(t, "sql", "bank", "select id from checking"); got != "ID\n0\n3\n4\n" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -108,7 +108,7 @@ func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, erro
 	a, err := c.attempt(ctx, c.servers[n], r, t, c.primaries.patience)
 	if err == nil || !c.mayRepeat(ctx, t, r, err) {
 		c.primaries.tried(n, true)
-		if err != nil && !t.problem.Recorded() {
+		if err != nil && !t.problem.Recorded() && t.problem.Code != codeResultsChanged {
 			c.primaries.set(r.group, -1) // the node may have left the cluster, and would refuse for ever
 		}
 		return a, t.settle(r, err)

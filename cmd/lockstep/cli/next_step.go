@@ -55,6 +55,7 @@ var nextSteps = map[string][]string{
 	"fenced":                 {"To see who holds the task: lockstep task list"},
 	"row_held":               {"Run the command again. To see what holds the rows: lockstep hold list GROUP"},
 	"contended":              {"Run the command again. To watch the load: lockstep top"},
+	"results_changed":        {"Run the statements again. To watch the load: lockstep top"},
 	"already_committed":      {"To see its outcome: lockstep tx GROUP --outcome ID", "Undo it with a new transaction: lockstep tx --help"},
 	"lease_lost":             {"To get a new receipt: lockstep consumer receive GROUP TOPIC CONSUMER"},
 	"topic_full":             {"To see which consumer is behind: lockstep consumer list GROUP TOPIC"},

@@ -118,6 +118,15 @@ var longGoCalls = map[string]func(v *visit) error{
 		})
 		return err
 	},
+	"Client.Begin": func(v *visit) error {
+		tx := v.client.Begin(v.ctx, "g", "")
+		v.made.Store(true)
+		if _, err := tx.Execute(v.ctx, v.statement()); err != nil {
+			return err
+		}
+		_, err := tx.Commit(v.ctx)
+		return err
+	},
 	"Consumer.Work": func(v *visit) (failed error) {
 		ctx, stop := context.WithCancel(v.ctx)
 		defer stop()

@@ -60,9 +60,10 @@ commands. With --file or piped input, run the statements, which are separated by
 semicolons, until one fails. Each statement reads its own revision.
 
 --write allows INSERT, UPDATE and DELETE. Each is a transaction of its own, unless it
-stands between BEGIN and COMMIT. Those statements are sent together at COMMIT, and
-ROLLBACK discards them. --id, --dry-run and the exit codes work as for lockstep tx. In
-a file, the transactions after the first get the ids ID.2, ID.3, …
+stands between BEGIN and COMMIT. Those statements take effect together at COMMIT, and
+ROLLBACK discards them. The shell shows their results at once. --id, --dry-run and the
+exit codes work as for lockstep tx. In a file, the transactions after the first get the
+ids ID.2, ID.3, …
 
 --write --batches runs one UPDATE or DELETE of any size in small transactions, and
 changes each row exactly once. It shows the count and a sample, and asks first. The run

@@ -134,8 +134,9 @@ const sqlHelp = `End a statement with a semicolon. It may have several lines.
 .help              show this text
 .quit              leave the shell (or press Ctrl-D)
 
-With --write, a statement that writes commits at once. After BEGIN, statements are only
-queued: COMMIT sends them as one transaction, and ROLLBACK discards them.
+With --write, a statement that writes commits at once. After BEGIN, statements take
+effect together at COMMIT, and ROLLBACK discards them. COMMIT fails if another
+transaction has changed a result that was shown.
 
 Tab completes names. Up and Down recall earlier statements. Ctrl-C cancels a statement.
 `

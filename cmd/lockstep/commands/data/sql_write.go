@@ -37,6 +37,8 @@ type sqlTransaction struct {
 	began      int   // the line of BEGIN
 	bytes      int
 	broken     bool // the shell has refused a part of it, so the rest must not commit
+
+	live *client.Tx // nil if the statements are only queued
 }
 
 // changedFlag returns the first of some flags that the command line has, or "".
@@ -151,9 +153,13 @@ func (s *sqlRunner) write(ctx context.Context, text string) (taken bool, err err
 	case !w.allowed, verb == "select" && w.open == nil:
 		return false, nil
 	case verb == "begin" || verb == "start":
-		return true, s.begin(all)
+		return true, s.begin(ctx, all)
 	case sqlEnd.MatchString(all):
 		return true, s.end(ctx, verb)
+	case w.open != nil && w.open.broken:
+		return true, errors.New("the transaction had an error, so this did not run: end it with ROLLBACK")
+	case w.open != nil && w.open.live != nil:
+		return true, s.runLive(ctx, w.open, text)
 	}
 	t := cmp.Or(w.open, &sqlTransaction{})
 	if t.bytes += len(text); t.bytes > maxQueuedBytes {
@@ -168,7 +174,7 @@ func (s *sqlRunner) write(ctx context.Context, text string) (taken bool, err err
 	return true, nil
 }
 
-func (s *sqlRunner) begin(words string) error {
+func (s *sqlRunner) begin(ctx context.Context, words string) error {
 	w := &s.writes
 	if w.open != nil {
 		return errors.New("a transaction has already begun: end it with COMMIT or ROLLBACK first")
@@ -178,10 +184,15 @@ func (s *sqlRunner) begin(words string) error {
 	if !sqlBegin.MatchString(words) {
 		return errors.New("write only BEGIN and a semicolon: every transaction is serializable")
 	}
-	if w.inShell {
+	var err error
+	if w.inShell && !w.dryRun {
+		w.open.live, err = s.beginLive(ctx)
+		w.open.broken = err != nil
+	}
+	if w.inShell && w.open.live == nil && err == nil {
 		fmt.Fprintln(s.Err, "Statements are only queued now. COMMIT runs them and shows their results; ROLLBACK discards them.")
 	}
-	return nil
+	return err
 }
 
 func (s *sqlRunner) end(ctx context.Context, verb string) error {
@@ -194,9 +205,11 @@ func (s *sqlRunner) end(ctx context.Context, verb string) error {
 		fmt.Fprintf(s.Err, "rolled back: %s discarded\n", cli.Counted(len(t.statements), "statement"))
 		return nil
 	case t.broken:
-		return errors.New("nothing was sent, because the transaction had an error: start again with BEGIN")
+		return errors.New("nothing was committed, because the transaction had an error: start again with BEGIN")
 	case len(t.statements) == 0:
 		return nil
+	case t.live != nil:
+		return s.commitLive(ctx, t.live)
 	}
 	t.shareParams(s.params)
 	return s.send(ctx, t)
@@ -208,13 +221,12 @@ func (t *sqlTransaction) shareParams(all client.Statement) {
 	unused, positional := maps.Clone(all.Named), all.Params
 	for i := range t.statements {
 		s := &t.statements[i]
-		s.Params, s.Named = nil, map[string]any{}
-		for _, param := range sqlParameter.FindAllString(bareSQL(s.SQL), -1) {
-			s.Params, positional = all.Params, nil
-			if v, ok := all.Named[param[1:]]; ok {
-				s.Named[param[1:]] = v
-				delete(unused, param[1:])
-			}
+		*s = withUsedParams(s.SQL, all)
+		if s.Params != nil {
+			positional = nil
+		}
+		for name := range s.Named {
+			delete(unused, name)
 		}
 	}
 	maps.Copy(t.statements[0].Named, unused)
@@ -223,11 +235,24 @@ func (t *sqlTransaction) shareParams(all client.Statement) {
 	}
 }
 
+func withUsedParams(text string, all client.Statement) client.Statement {
+	s := client.Statement{SQL: text, Named: map[string]any{}}
+	for _, param := range sqlParameter.FindAllString(bareSQL(text), -1) {
+		s.Params = all.Params
+		if v, ok := all.Named[param[1:]]; ok {
+			s.Named[param[1:]] = v
+		}
+	}
+	return s
+}
+
 // unfinished returns an error if the input ends after BEGIN.
 func (w *sqlWrites) unfinished() error {
 	switch {
 	case w.open == nil:
 		return nil
+	case w.open.live != nil:
+		return errors.New("BEGIN has no COMMIT, so its statements were discarded")
 	case w.open.began > 0:
 		return fmt.Errorf("the BEGIN in line %d has no COMMIT, so its statements were not sent", w.open.began)
 	}
@@ -321,22 +346,30 @@ func isUnknown(err error) bool {
 
 func (s *sqlRunner) writeResults(rows, counts io.Writer, t *sqlTransaction, e *client.Executed) (err error) {
 	for i, r := range e.Results {
-		switch {
-		case r.Columns == nil || err != nil:
-		case s.form == "csv":
-			_, err = io.WriteString(rows, csvHead(r.Columns, !s.raw))
-			for n := 0; err == nil && n < len(r.Rows); n++ {
-				_, err = io.WriteString(rows, csvRow(r.Columns, r.Rows[n], !s.raw))
-			}
-		default:
-			err = sqlResultTable(rows, &client.SQLResult{Columns: r.Columns, Rows: r.Rows})
+		if err != nil { // the counts still tell what has happened
+			r.Columns = nil
 		}
-		if sqlVerb(sqlWords(t.statements[i].SQL)) != "select" {
-			fmt.Fprintln(counts, cli.Counted(r.Changes, "row"), "changed")
-		}
+		err = cmp.Or(err, s.writeResult(rows, counts, t.statements[i].SQL, r))
 	}
 	_, last := fmt.Fprintln(counts, "committed at revision", e.Revision)
 	return cmp.Or(err, last)
+}
+
+func (s *sqlRunner) writeResult(rows, counts io.Writer, statement string, r client.StatementResult) (err error) {
+	switch {
+	case r.Columns == nil:
+	case s.form == "csv":
+		_, err = io.WriteString(rows, csvHead(r.Columns, !s.raw))
+		for n := 0; err == nil && n < len(r.Rows); n++ {
+			_, err = io.WriteString(rows, csvRow(r.Columns, r.Rows[n], !s.raw))
+		}
+	default:
+		err = sqlResultTable(rows, &client.SQLResult{Columns: r.Columns, Rows: r.Rows})
+	}
+	if sqlVerb(sqlWords(statement)) != "select" {
+		fmt.Fprintln(counts, cli.Counted(r.Changes, "row"), "changed")
+	}
+	return err
 }
 
 func (s *sqlRunner) dryRun(ctx context.Context, t *sqlTransaction) error {

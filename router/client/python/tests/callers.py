@@ -68,6 +68,9 @@ def long_calls(mark):
         "Group.call": partial(group.call, "echo", {"owner": mark}),
         "Group.transact": partial(group.transact, echo(mark)),
         "Group.execute": partial(group.execute, [lockstep.Statement(SELECT, [mark])]),
+        "Group.transaction": partial(
+            group.transaction, lambda tx: tx.sql(SELECT, [mark]), id=lockstep.new_id()
+        ),
         "Group.certify": partial(group.certify, lambda tx: tx.row("notes", (mark, 0))),
         "Group.stream": group.stream,
         "Group.transact_many": partial(group.transact_many, [echo(mark)] * 2, window=1),

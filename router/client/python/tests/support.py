@@ -92,7 +92,7 @@ class Async(Blocking):
 
     def function(self, plain):
         async def call(argument):
-            is_attempt = isinstance(argument, lockstep.AsyncAttempt)
+            is_attempt = isinstance(argument, lockstep.AsyncAttempt | lockstep.AsyncTx)
             return await asyncio.to_thread(plain, Bridge(argument) if is_attempt else argument)
 
         return call

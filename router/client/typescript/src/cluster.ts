@@ -281,7 +281,7 @@ export class Cluster {
       if (again && signal?.aborted) return undefined;
       this.#primaries.tried(server, !again);
       // The node may have left the cluster, and would refuse for ever.
-      if (!tries.problem?.recorded) this.#primaries.set(group, undefined);
+      if (!tries.problem?.recorded && tries.problem?.code !== "results_changed") this.#primaries.set(group, undefined);
       if (!again) throw tries.failure();
       this.#retrying(tries, server, error);
       return undefined;

@@ -55,6 +55,7 @@ import { identified, type Line, type StreamOptions, stream } from "./stream.js";
 import { described, sendDescribed } from "./text-types.js";
 import { duration } from "./time.js";
 import { Topic, type TopicInfo } from "./topic.js";
+import { type Finished, type Tx, transaction } from "./transaction.js";
 
 interface ShapedParams {
   /** Says which params are doubles. Other numbers between 2^53 and 2^64 are refused, because they may be rounded ints. */
@@ -141,6 +142,15 @@ export class Group {
     options: ExecuteOptions = {},
   ): Promise<Outcome<StatementResult<T>[]>> {
     return execute(this.#channels.begin(options), this.name, statements, options);
+  }
+
+  /**
+   * Runs a function as one strictly serializable SQL transaction, and commits it unless the function throws. If another
+   * transaction changes what it has seen, it runs again, so it must have no other effects. The timeout limits each
+   * request, and the time in which attempts begin. If the id has committed before, the error is already_committed.
+   */
+  transaction<T>(work: (tx: Tx) => T | Promise<T>, options: WriteOptions = {}): Promise<Finished<T>> {
+    return transaction(this.#channels.begin(options), this.name, work, options);
   }
 
   /** Looks up an id. The error unknown_transaction doesn't settle it: only sending the document again does. */

@@ -47,6 +47,7 @@ export type { TaskHolder, TaskInfo } from "./task-info.js";
 export { date, decimal, duration, type Typed, timestamp } from "./text-types.js";
 export type { Token } from "./tokens.js";
 export type { Appended, NewMessage, Topic, TopicInfo, TopicReadOptions } from "./topic.js";
+export type { Finished, Tx } from "./transaction.js";
 export type { TlsOptions } from "./transport.js";
 export type { Snapshot } from "./watch.js";
 export { acknowledged, type Handler, type WorkOptions } from "./work.js";

@@ -9,7 +9,7 @@ import type { SqlParams, Statement } from "./statement.js";
 import { identified } from "./stream.js";
 import { Typed } from "./text-types.js";
 
-interface RowForm {
+export interface RowForm {
   /** Returns each row as an array instead of an object, so columns may have the same name. */
   arrays?: boolean;
 }
@@ -105,28 +105,34 @@ function documentOf(statement: Statement, index: number): object {
   return { sql, params, text_types: textTypes(params), expect_changes: expectChanges };
 }
 
+export function statementDocuments(statements: readonly Statement[]): object[] {
+  if (!Array.isArray(statements)) {
+    throw new TypeError(`the statements must be an array such as [{ sql, params }], not ${kindOf(statements)}`);
+  }
+  return statements.map(documentOf);
+}
+
+/** A statement's result as a node writes it. */
+export type RawResult = { changes: number } & Partial<SqlResult<unknown[]>>;
+
+export function statementResult<T>({ columns = [], rows = [], ...rest }: RawResult, form: RowForm): StatementResult<T> {
+  return { ...rest, columns, rows: rows.map(rowReader<T>(columns, form)) };
+}
+
 export async function execute<T>(
   channel: Channel,
   group: string,
   statements: readonly Statement[],
   options: ExecuteOptions,
 ): Promise<Outcome<StatementResult<T>[]>> {
-  if (!Array.isArray(statements)) {
-    throw new TypeError(`the statements must be an array such as [{ sql, params }], not ${kindOf(statements)}`);
-  }
+  const document: object = { statements: statementDocuments(statements) };
   check(options, writeNames, "arrays");
-  const document: object = { statements: statements.map(documentOf) };
   const { id, body } = identified(document, options.id);
   const path = pathOf("groups", group, "execute");
   const call = { method: "POST", path, body, id, group, write: true, valid: isOutcome };
-  const outcome = await channel.json<Outcome<({ changes: number } & Partial<SqlResult<unknown[]>>)[]>>(call, options);
+  const outcome = await channel.json<Outcome<RawResult[]>>(call, options);
   try {
-    const result = outcome.result.map(({ columns = [], rows = [], ...rest }) => ({
-      ...rest,
-      columns,
-      rows: rows.map(rowReader<T>(columns, options)),
-    }));
-    return { ...outcome, result };
+    return { ...outcome, result: outcome.result.map((result) => statementResult<T>(result, options)) };
   } catch (cause) {
     throw unreadable(cause, id);
   }

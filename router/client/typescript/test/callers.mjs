@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { json } from "node:stream/consumers";
 import { sql } from "drizzle-orm";
-import { Client, decimal, LockstepError } from "lockstep-client";
+import { Client, decimal, LockstepError, newId } from "lockstep-client";
 import { drizzle } from "lockstep-client/drizzle";
 import { collect } from "./support.mjs";
 
@@ -24,6 +24,8 @@ const long = {
   "Group.call": (mark) => group.call("echo", { owner: mark }),
   "Group.transact": (mark) => group.transact({ body: "return params.d", params: { mark, d: decimal("1.5") } }),
   "Group.execute": (mark) => group.execute([{ sql: select, params: [mark] }]),
+  "Group.transaction": (mark) =>
+    group.transaction((tx) => tx.sql(select, [mark]).then(() => tx.sql(select, [mark])), { id: newId() }),
   "Group.certify": (mark) => group.certify((tx) => tx.row("notes", [mark, 0])),
   "Group.stream": (mark) => group.stream([echo(mark), echo(mark)], { window: 1 }),
   "Group.query": (mark) => group.query(echo(mark)),
@@ -59,6 +61,7 @@ const long = {
     return consumer.work(() => stop.abort(), { signal: stop.signal, onError: assert.fail });
   },
   "Drizzle's read": (mark) => db.all(sql`select ${mark}`).execute(),
+  "Drizzle's transaction": (mark) => db.transaction((tx) => tx.all(sql`select ${mark}`), { id: newId() }),
   "Drizzle's batch": (mark) => db.batch([db.run(sql`delete from notes where owner = ${mark} and n = 9`)]),
 };
 

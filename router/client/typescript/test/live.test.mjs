@@ -5,6 +5,7 @@ import data from "./live/data.mjs";
 import drizzle from "./live/drizzle.mjs";
 import execute from "./live/execute.mjs";
 import files from "./live/files.mjs";
+import transaction from "./live/transaction.mjs";
 import watch from "./live/watch.mjs";
 import workers from "./live/workers.mjs";
 
@@ -13,6 +14,7 @@ test("against a cluster", async (t) => {
   for (const [name, body] of Object.entries({
     ...data,
     ...execute,
+    ...transaction,
     ...drizzle,
     ...files,
     ...workers,

@@ -55,6 +55,7 @@ var kinds = []kind{
 	{"call", 1, callProcedure},
 	{"sql", 1, executeSQL},
 	{"direct", 1, executeDirectSQL},
+	{"function", 1, runFunction},
 	{"message", 1, appendMessage},
 	{"across", 2, transactAcross},
 }
@@ -86,6 +87,26 @@ func executeDirectSQL(ctx context.Context, c *client.Client, w *write) (map[stri
 		return nil, err
 	}
 	return map[string]uint64{w.groups[0]: outcome.Revision}, nil
+}
+
+// A second execution would count one more.
+func runFunction(ctx context.Context, c *client.Client, w *write) (map[string]uint64, error) {
+	done, err := client.InTransaction(ctx, c, w.groups[0], w.id, func(tx *client.Tx) ([]client.StatementResult, error) {
+		var rows []struct{ Times int }
+		const read = "select coalesce(max(times), 0) as times from writes where id = ?"
+		if err := tx.Select(ctx, &rows, client.Statement{SQL: read, Params: []any{w.id}}); err != nil {
+			return nil, err
+		}
+		const upsert = "insert into writes (id, times) values (?, ?) on conflict (id) do update set times = excluded.times"
+		return tx.Execute(ctx, client.Statement{SQL: upsert, Params: []any{w.id, rows[0].Times + 1}})
+	})
+	if earlier, ok := errors.AsType[*client.Problem](err); ok && earlier.Code == "already_committed" {
+		return map[string]uint64{w.groups[0]: earlier.Revision}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return map[string]uint64{w.groups[0]: done.Outcome.Revision}, nil
 }
 
 func appendMessage(ctx context.Context, c *client.Client, w *write) (map[string]uint64, error) {

@@ -31,6 +31,8 @@ var everywhere = masks(
 	// numbers of sequences, and the ids that a node counts
 	`("serial":)\d+`,
 	`(ls-)[0-9a-f]{16}-\d+`,
+	// the tickets of functions, which have a revision, a time and random bytes
+	`("ticket":")[\w-]+`,
 	// the random ids of tokens, and of uploads without a key
 	`("id":")[0-9a-f]{12}(?:-[0-9a-f]{16})?`,
 )

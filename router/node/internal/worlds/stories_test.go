@@ -29,6 +29,11 @@ const (
 	beginUpload = "PUT file" + withID + " | Content-Range: bytes 0-3/8  {own}"
 	endUpload   = "PUT file" + withID + " | Content-Range: bytes 4-7/8  rest"
 
+	// A function's later requests have its earlier statements too.
+	firstOfFunction = `POST evaluate  {"id": "{id}", "statements": [{"sql": "{select}"}]}`
+	moreOfFunction  = `POST evaluate  {"id": "{id}", "ticket": "<ticket>", "statements": [{"sql": "{select}"}, {"sql": "{change}"}]}`
+	commitFunction  = `POST execute  {"id": "{id}", "ticket": "<ticket>", "attempt": "a", "statements": [{"sql": "{select}"}, {"sql": "{change}"}]}`
+
 	// Topics are shared, so each tenant has its own consumers, which filter its messages.
 	subscribe = `PUT consumer  {"from": "now", "lease": "1h", "attempts": 1, "filter": "value.tenant == '{own}'"}`
 	publish   = `POST topic  {"value": {message}, "id": "{id}"}`
@@ -58,6 +63,11 @@ var generators = map[string]generator{
 		{execute, execute},
 		{`POST execute  {"statements": [{statements}]}`},
 		{execute, `POST execute  {"statements": [{"sql": "update orders set qty = {m}"}], "batches": {"run": 1, "rows": {limit}}}`},
+	}},
+	"POST evaluate": {weight: 2, stories: []story{
+		{`POST evaluate  {"id": "{id}", "statements": [{statements}]}`},
+		{firstOfFunction, moreOfFunction, commitFunction, firstOfFunction},
+		{`POST evaluate  {"id": "{id}", "statements": [{"sql": "{change}"}, {"rollback_to": 0}, {"sql": "{select}"}]}`},
 	}},
 	// The lines of a batch run in any order, so they must not depend on each other.
 	"POST batch": {weight: 1, stories: []story{

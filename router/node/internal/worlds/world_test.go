@@ -34,7 +34,7 @@ type world struct {
 	group    string
 	sessions map[user]string
 	marks    []string        // earlier revisions; equal indexes mean the same moment in both worlds
-	received map[user]answer // the last messages
+	received map[user]answer // the last messages, or the last ticket
 }
 
 // pausable is a state machine that the test can keep behind its log.
@@ -127,7 +127,7 @@ func (w *world) applyRole(role roleVariant) {
 	w.await("the group has the role", probe, answer.succeeded)
 }
 
-// request is the same for both worlds. Values that differ are written <mark0>, <receipt> and <offset>.
+// request is the same for both worlds. Values that differ are written <mark0>, <receipt>, <offset> and <ticket>.
 type request struct {
 	by       user   // the zero value is the admin
 	route    string // empty unless it comes from a story
@@ -179,7 +179,7 @@ func (a answer) revision() int {
 	return n
 }
 
-var localValue = regexp.MustCompile(`<(mark\d+|receipt|offset)>`)
+var localValue = regexp.MustCompile(`<(mark\d+|receipt|offset|ticket)>`)
 
 // prepare gives a request this world's address, token and values.
 func (w *world) prepare(r request) *http.Request {
@@ -237,7 +237,7 @@ func (w *world) roundTrip(r *http.Request) answer {
 
 func (w *world) send(r request) answer {
 	got := w.roundTrip(w.prepare(r))
-	if r.route == "POST consumer_receive" {
+	if r.route == "POST consumer_receive" || r.route == "POST evaluate" {
 		w.received[r.by] = got
 	}
 	return got

@@ -17,6 +17,7 @@ from ._blocking import (
     Stream,
     Task,
     Topic,
+    Tx,
 )
 from ._certify import AsyncAttempt, Certified
 from ._client import AsyncClient
@@ -34,6 +35,7 @@ from ._sql import AsyncSQLRows, Column, SQLResult, Statement, StatementResult
 from ._stream import AsyncStream
 from ._task import AsyncTask, Held
 from ._topic import AsyncConsumer, AsyncTopic
+from ._transaction import AsyncTx, Finished
 from ._upload import FileContent
 from ._values import Duration, Key, Shape, decode, new_id
 from ._work import ACKNOWLEDGED
@@ -52,6 +54,7 @@ __all__ = [
     "AsyncStream",
     "AsyncTask",
     "AsyncTopic",
+    "AsyncTx",
     "Attempt",
     "Certified",
     "Change",
@@ -67,6 +70,7 @@ __all__ = [
     "FileContent",
     "FileInfo",
     "Files",
+    "Finished",
     "Group",
     "Held",
     "Incomplete",
@@ -93,6 +97,7 @@ __all__ = [
     "Stream",
     "Task",
     "Topic",
+    "Tx",
     "Unavailable",
     "Upload",
     "decode",

@@ -12,6 +12,7 @@ from collections.abc import (
     Iterable,
     Iterator,
 )
+from contextlib import AbstractContextManager
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._answers import FileInfo, Read
@@ -30,6 +31,7 @@ from ._stream import AsyncStream
 from ._task import LEASE, AsyncTask, Held
 from ._threads import Threads, run
 from ._topic import AsyncConsumer, AsyncTopic, Start
+from ._transaction import AsyncTx, Finished
 from ._values import Duration, Key, Shape
 from ._work import GRACE, doubling
 
@@ -154,6 +156,13 @@ class Group:
     changes = _iterating(AsyncGroup.changes)
     topics = _blocking(AsyncGroup.topics)
 
+    def transaction(
+        self, work: Callable[[Tx], T], *, id: str | None = None, timeout: Duration | None = None
+    ) -> Finished[T]:
+        """Run `work` as one SQL transaction. It may run again. See AsyncGroup.transaction."""
+        adapted = _awaitable(work)
+        return run(self._twin.transaction(lambda tx: adapted(Tx(tx)), id=id, timeout=timeout))
+
     def certify(
         self,
         compute: Callable[[Attempt], T],
@@ -195,6 +204,21 @@ class Group:
     def topic(self, name: str, *, shape: Shape | None = None) -> Topic[Any]:
         """Refer to a topic. `shape` decodes the values of its messages."""
         return Topic(self._twin.topic(name, shape=shape))
+
+
+class Tx:
+    """The statements of one call of a transaction function."""
+
+    def __init__(self, twin: AsyncTx) -> None:
+        self._twin = twin
+        self.id = twin.id
+
+    sql = _blocking(AsyncTx.sql)
+    execute = _blocking(AsyncTx.execute)
+
+    def nested(self) -> AbstractContextManager[None]:
+        """Undo the statements of a `with` block if it raises. The transaction can then go on."""
+        return self._twin.nested()
 
 
 class Attempt(Writes):

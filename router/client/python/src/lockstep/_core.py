@@ -379,7 +379,8 @@ class Core:
     def _shortcut_failed(self, n: int, group: str, tries: Tries, failure: Failure) -> None:
         again = tries.note(failure)
         self._primaries.tried(n, answered=not again)
-        if not isinstance(failure, Aborted):
+        is_difference = isinstance(failure, Problem) and failure.code == "results_changed"
+        if not isinstance(failure, Aborted) and not is_difference:
             self._primaries.set(group, None)  # the node may have left the cluster
         if not again:
             raise tries.error()

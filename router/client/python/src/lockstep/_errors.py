@@ -100,7 +100,7 @@ class Unavailable(LockstepError):
 
 
 class Contended(LockstepError):
-    """Every attempt of `certify` or `execute` met a conflict."""
+    """Every attempt of `certify`, `execute` or `transaction` met a conflict."""
 
 
 class _ContendedAtNode(Contended, Problem):

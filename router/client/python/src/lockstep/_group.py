@@ -54,6 +54,7 @@ from ._sql import (
 from ._stream import AsyncStream, identified, transact_many
 from ._text_types import FIELD, send_typed, with_types
 from ._topic import AsyncTopic
+from ._transaction import AsyncTx, Finished, transaction
 from ._values import (
     Duration,
     Key,
@@ -149,6 +150,21 @@ class AsyncGroup:
     ) -> Outcome[list[StatementResult]]:
         """Execute SQL statements as one transaction, with a result for each. See `transact`."""
         return with_results(await self.transact(transaction_of(statements), id=id, timeout=timeout))
+
+    async def transaction(
+        self,
+        work: Callable[[AsyncTx], Awaitable[T]],
+        *,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Finished[T]:
+        """Run `work` as one strictly serializable SQL transaction, and commit unless it raises.
+
+        If another transaction changes what it has seen, it runs again, so it must have no other
+        effects. `timeout` limits each request, and the time in which attempts begin. If `id` has
+        committed before, the error has the code already_committed.
+        """
+        return await transaction(pinned(self)._core, self.name, work, id, timeout)
 
     async def outcome(
         self, id: str, *, shape: Shape | None = None, timeout: Duration | None = None

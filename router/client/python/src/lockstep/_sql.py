@@ -105,14 +105,16 @@ def transaction_of(statements: Sequence[Statement]) -> Document:
     return {"statements": [sql_document(s.sql, s.params, s.expect_changes) for s in statements]}
 
 
+def statement_result(raw: Mapping[str, Any]) -> StatementResult:
+    columns = _columns({"columns": (), **raw})
+    rows = [_row(columns, row) for row in raw.get("rows", ())]
+    return StatementResult(raw["changes"], columns, rows)
+
+
 def with_results(outcome: Outcome[Any]) -> Outcome[list[StatementResult]]:
     """Decode the result of a transaction of statements."""
-    results = []
     try:
-        for raw in outcome.result:
-            columns = _columns({"columns": (), **raw})
-            rows = [_row(columns, row) for row in raw.get("rows", ())]
-            results.append(StatementResult(raw["changes"], columns, rows))
+        results = [statement_result(raw) for raw in outcome.result]
     except LockstepError as error:
         error.outcome, error.id = "applied", outcome.id
         raise

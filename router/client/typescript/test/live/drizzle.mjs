@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { eq, inArray, relations, sql } from "drizzle-orm";
+import { eq, inArray, relations, sql, TransactionRollbackError } from "drizzle-orm";
 import { blob, integer, numeric, real, sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { drizzle, timestamp } from "lockstep-client/drizzle";
 import { root, run } from "../support.mjs";
@@ -118,14 +118,84 @@ export default {
     assert.equal(deleted.changes, 1);
   },
 
-  async "Drizzle's batch is atomic, and its transaction names batch"(_, { shop }) {
+  async "Drizzle's batch is atomic"(_, { shop }) {
     const db = drizzle(shop);
     const insert = db.insert(owners).values({ name: "e" });
     await assert.rejects(db.batch([insert, insert]), { code: "unique_violation", outcome: "not_applied" });
-    await assert.rejects(db.transaction(assert.fail), { message: /use db\.batch/ });
     assert.equal(await db.$count(owners, named("e")), 0);
     await insert;
     await assert.rejects(insert.run(), ({ cause }) => cause.code === "unique_violation");
+  },
+
+  async "Drizzle's transaction commits, nests and rolls back"(_, { shop }) {
+    const db = drizzle(shop, { schema });
+    const found = await db.transaction(async (tx) => {
+      const [owner] = await tx.insert(owners).values({ name: "kept" }).returning();
+      await tx.insert(things).values({ owner: owner.id, ratio: 1 });
+      const undone = tx.transaction(async (inner) => {
+        await inner.insert(things).values({ owner: owner.id, ratio: 2 });
+        await inner.transaction((deepest) =>
+          deepest.update(things).set({ ratio: 3 }).where(eq(things.owner, owner.id)),
+        );
+        inner.rollback();
+      });
+      await assert.rejects(undone, TransactionRollbackError);
+      await assert.rejects(
+        tx.insert(owners).values({ name: "kept" }),
+        ({ cause }) => cause.code === "unique_violation",
+      );
+      assert.equal(await db.$count(owners, named("kept")), 0);
+      return tx.query.owners.findFirst({ where: named("kept"), with: { things: true } });
+    });
+    assert.deepEqual(
+      found.things.map(({ ratio }) => ratio),
+      [1],
+    );
+    assert.deepEqual(await db.query.owners.findFirst({ where: named("kept"), with: { things: true } }), found);
+    const rollingBack = async (tx) => {
+      await tx.delete(things);
+      tx.rollback();
+    };
+    await assert.rejects(db.transaction(rollingBack, { behavior: "immediate" }), TransactionRollbackError);
+    assert.equal(await db.$count(things, eq(things.owner, found.id)), 1);
+  },
+
+  async "Drizzle's transaction runs again after a difference, and bypasses the cache"(_, { shop }) {
+    const heard = [];
+    const cache = {
+      strategy: () => "all",
+      get: async () => assert.fail("a transaction has read the cache"),
+      put: async () => assert.fail("a transaction has filled the cache"),
+      onMutate: async ({ tables }) => heard.push(...tables),
+    };
+    const other = drizzle(shop);
+    await other.insert(owners).values({ name: "busy" });
+    const seen = [];
+    await drizzle(shop, { cache }).transaction(async (tx) => {
+      const { visits } = await tx.select().from(owners).where(named("busy")).get();
+      if (seen.push(visits) === 1) await other.update(owners).set({ visits: 10 }).where(named("busy"));
+      await tx
+        .update(owners)
+        .set({ visits: visits + 1 })
+        .where(named("busy"));
+      assert.deepEqual(heard, []);
+    });
+    assert.deepEqual(seen, [0, 10]);
+    assert.deepEqual(new Set(heard), new Set(["owners"]));
+    assert.equal((await other.select().from(owners).where(named("busy")).get()).visits, 11);
+  },
+
+  async "Drizzle's * has one order, and SQL's times are in UTC"(t, { shop }) {
+    const db = drizzle(shop);
+    const { id } = await db.insert(things).values(values).returning().get();
+    const star = db.all(sql`select * from things where id = ${id}`);
+    assert.deepEqual(await star, (await db.batch([star]))[0]);
+    const zone = process.env.TZ;
+    t.after(() => (zone === undefined ? delete process.env.TZ : Object.assign(process.env, { TZ: zone })));
+    process.env.TZ = "Asia/Tokyo";
+    const due = sql`datetime(${things.at}, '+7 days')`.mapWith(things.at);
+    const row = await db.select({ due }).from(things).where(eq(things.id, id)).get();
+    assert.deepEqual(row.due, new Date("2026-03-08T12:00:00Z"));
   },
 
   async "Drizzle writes and finds doubles that look like rounded ints"(_, { shop }) {

@@ -1,0 +1,148 @@
+"""Transactions that are functions."""
+
+import asyncio
+import unittest
+import urllib.error
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+import cluster
+from support import PATIENCE, Async, Blocking, Mock
+
+from lockstep import AsyncClient, LockstepError, Problem, Statement, new_id
+
+
+def create(key):
+    return Statement("insert into accounts (id, balance) values (?, 0)", [key])
+
+
+def pass_on(path, body):
+    """Return a node's answer and its status."""
+    url = f"http://{cluster.servers()[0]}{path}"
+    request = urllib.request.Request(url, body, {"Content-Type": "application/json"})
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with direct.open(request, timeout=PATIENCE) as answer:
+            return answer.read(), answer.status
+    except urllib.error.HTTPError as refusal:
+        with refusal:
+            return refusal.read(), refusal.code
+
+
+class Transaction(Blocking, unittest.TestCase):
+    def setUp(self):
+        self.main = self.client(cluster.servers()).group("main")
+        self.key = new_id()
+        self.main.execute([create(self.key)])
+
+    def balance(self, key=None):
+        return (self.main.row("accounts", key or self.key) or {}).get("balance")
+
+    def set_balance(self, balance):
+        sql = "update accounts set balance = ? where id = ?"
+        self.main.execute([Statement(sql, [balance, self.key])])
+
+    def increment(self, tx):
+        [(balance,)] = tx.sql("select balance from accounts where id = ?", [self.key]).rows
+        tx.sql("update accounts set balance = ? where id = ?", [balance + 1, self.key])
+        return balance + 1
+
+    def test_functions_that_increment_one_row_all_succeed(self):
+        work = self.function(self.increment)
+        with ThreadPoolExecutor(4) as pool:
+            values = pool.map(lambda _: self.main.transaction(work).value, range(8))
+        self.assertEqual((sorted(values), self.balance()), (list(range(1, 9)), 8))
+
+    def test_an_id_commits_once(self):
+        work, id = self.function(self.increment), new_id()
+        self.assertEqual(self.main.transaction(work, id=id).outcome.id, id)
+        error = self.failure(LockstepError, self.main.transaction, work, id=id)
+        self.assertEqual((error.code, error.outcome), ("already_committed", "applied"))
+        self.assertEqual(self.balance(), 1)
+
+    def test_a_statements_error_may_be_caught_but_not_a_difference(self):
+        undone, keys = new_id(), []
+
+        def work(tx):
+            self.increment(tx)
+            failure = self.failure(Problem, tx.execute, [create(undone), create(self.key)])
+            self.assertEqual((type(failure), failure.code), (Problem, "already_exists"))
+            keys.append(new_id())
+            if len(keys) == 1:
+                self.set_balance(10)
+                self.failure(Problem, tx.execute, [create(keys[0])])
+            else:
+                tx.execute([create(keys[1])])
+
+        self.assertEqual(self.main.transaction(self.function(work)).attempts, 2)
+        self.assertEqual(list(map(self.balance, [self.key, undone, *keys])), [11, None, None, 0])
+
+    def test_a_late_commit_gives_the_value_of_its_attempt(self):
+        kept = []
+
+        def script(exchange):
+            if exchange.path.endswith("/execute") and not kept:
+                kept.append((exchange.path, exchange.body))
+                self.set_balance(50)
+                exchange.answer(b"{}", cut=True)
+            else:
+                exchange.answer(*pass_on(exchange.path, exchange.body))
+
+        def work(tx):
+            value = self.increment(tx)
+            if kept:
+                self.set_balance(0)
+                pass_on(*kept[0])
+                raise KeyError("the second attempt fails")
+            return value
+
+        behind = self.client(Mock(self, script).address).group("main")
+        finished = behind.transaction(self.function(work))
+        self.assertEqual((finished.value, finished.attempts, self.balance()), (1, 2, 1))
+
+
+class AsyncTransaction(Async, Transaction):
+    def test_statements_keep_their_order_and_nest(self):
+        change = "update accounts set balance = balance * 10 + ? where id = ?"
+
+        async def work(tx):
+            await asyncio.gather(*(tx.sql(change, [digit, self.key]) for digit in (1, 2, 3)))
+            with self.assertRaises(KeyError), tx.nested():
+                await tx.sql(change, [4, self.key])
+                raise KeyError
+            await tx.sql(change, [5, self.key])
+
+        async def main():
+            async with AsyncClient(cluster.servers()) as client:
+                await client.group("main").transaction(work)
+
+        asyncio.run(main())
+        self.assertEqual(self.balance(), 1235)
+
+    def test_a_rollback_or_a_cancellation_never_commits_a_part(self):
+        add = "update accounts set balance = balance + 1 where id = ?"
+
+        async def block(tx, fails):
+            with tx.nested():
+                await tx.sql(add, [self.key])
+                if fails:
+                    await tx.sql("select 1")  # the other block writes meanwhile
+                    raise KeyError
+
+        async def overlapping(tx):
+            await asyncio.gather(block(tx, True), block(tx, False), return_exceptions=True)
+
+        async def impatient(tx):
+            await tx.sql(add, [self.key])
+            second = asyncio.create_task(tx.sql(add, [self.key]))
+            await asyncio.sleep(0)
+            second.cancel()
+            await asyncio.wait([second])
+
+        async def main(work):
+            async with AsyncClient(cluster.servers()) as client:
+                await client.group("main").transaction(work)
+
+        for work, reason in (overlapping, "from outside"), (impatient, "cancelled"):
+            self.assertIn(reason, str(self.failure(RuntimeError, asyncio.run, main(work))))
+        self.assertEqual(self.balance(), 0)

@@ -1,0 +1,112 @@
+// What only Drizzle 0.45 needs. Its types hide the members that a driver must change.
+import { Column, type DrizzleConfig, is, SQL, type SQLChunk, StringChunk } from "drizzle-orm";
+import { drizzle as proxy, SQLiteProxyTransaction } from "drizzle-orm/sqlite-proxy";
+import type { Connection, Query, Work } from "./drizzle-connection.js";
+import { nested, type Result, rowsOf, unnested } from "./drizzle-values.js";
+import { warn } from "./handlers.js";
+import type { WriteOptions } from "./options.js";
+import type { Tx } from "./transaction.js";
+
+type Config = DrizzleConfig<Record<string, unknown>>;
+type Cache = NonNullable<Config["cache"]>;
+type Mutation = Parameters<Cache["onMutate"]>[0];
+
+interface Session {
+  dialect: Dialect;
+  schema: never;
+  cache: Cache;
+}
+
+interface Dialect {
+  buildRelationalQuery(options: { nestedQueryRelation?: unknown }): { sql: SQL; selection: { field: unknown }[] };
+}
+
+export function databaseOfVersion0(connection: Connection, config: Config): unknown {
+  const single = async (sql: string, params: unknown[], method: string) =>
+    answerOf(await connection.one({ sql, params }), method);
+  const batch = async (queries: (Query & { method: string })[]) =>
+    (await connection.batch(queries)).map((result, i) => answerOf(result, queries[i]?.method));
+  const db = proxy(single, batch, withSafeCache(connection, config));
+  const { session } = db as unknown as { session: Session };
+  keepNestedValues(session.dialect);
+  Object.assign(session, {
+    transaction: (work: Work, options?: WriteOptions) => transaction(connection, session, work, options),
+    // Drizzle takes rows as the row of every other get, but would return only its first value here.
+    extractRawGetValueFromBatchResult: ({ rows }: { rows: unknown[] }) => rows,
+  });
+  return db;
+}
+
+/** For get, Drizzle wants one row, or undefined although its types deny that. */
+function answerOf(result: Result, method?: string) {
+  const rows = rowsOf(result);
+  return { changes: result.changes, rows: method === "get" ? (rows[0] as unknown[]) : rows };
+}
+
+/** Returns a cache that has nothing, but hears of writes. */
+function emptyCache(onMutate: Cache["onMutate"]): Cache {
+  return { strategy: () => "explicit", get: async () => undefined, put: async () => {}, onMutate };
+}
+
+/** Drizzle finds a cached result by its statement alone, so it would give one user another's rows. */
+function withSafeCache(connection: Connection, config: Config): Config {
+  const { cache } = config;
+  if (!cache || !connection.mayChangeCaller()) return config;
+  console.warn("lockstep: Drizzle's cache is off, because this client's user may change: give it a fixed token");
+  return { ...config, cache: emptyCache((change) => cache.onMutate(change)) }; // other clients may read the same cache
+}
+
+async function transaction(connection: Connection, session: Session, work: Work, options?: WriteOptions) {
+  const mutations: Mutation[] = [];
+  const cache = emptyCache(async (mutation) => {
+    mutations.push(mutation);
+  });
+  const databaseOf = (tx: Tx): unknown => {
+    const client = async (sql: string, params: unknown[], method: string) =>
+      answerOf(await connection.one({ sql, params }, tx), method);
+    const own = Object.assign(Object.create(session), { client, cache });
+    const db = new SQLiteProxyTransaction("async", session.dialect as never, own, session.schema);
+    return Object.assign(db, { transaction: (inner: Work) => tx.nested((part) => inner(databaseOf(part))) });
+  };
+  try {
+    return await connection.transaction((tx) => work(databaseOf(tx)), options);
+  } finally {
+    // Before the commit, a reader could put the old rows into the cache again.
+    await Promise.all(mutations.map((mutation) => session.cache.onMutate(mutation))).catch((error) =>
+      warn("Drizzle's cache may have old rows after a transaction", error),
+    );
+  }
+}
+
+/** JSON keeps the values of these. */
+const safeInJson = /^(text|real|timestamp|json)\b/;
+
+function keepNestedValues(dialect: Dialect): void {
+  const build = dialect.buildRelationalQuery.bind(dialect);
+  dialect.buildRelationalQuery = (options) => {
+    const query = build(options);
+    if (!options.nestedQueryRelation) return query;
+    const cells = cellsOf(query.sql);
+    if (!cells) throw new Error("lockstep: the driver can't read the nested rows of this version of Drizzle");
+    for (const [i, item] of query.selection.entries()) {
+      const column = item.field;
+      if (!is(column, Column) || safeInJson.test(column.getSQLType())) continue;
+      cells[2 * i] = nested(cells[2 * i]); // commas are between them
+      const mapFromDriverValue = (text: string) => column.mapFromDriverValue(unnested(text));
+      item.field = { sql: { decoder: { mapFromDriverValue } } };
+    }
+    return query;
+  };
+}
+
+/** Finds the arguments of the first json_array in a query. That is its nested row. */
+function cellsOf(query: SQLChunk): SQLChunk[] | undefined {
+  if (!is(query, SQL)) return undefined;
+  const [first, second] = query.queryChunks;
+  if (is(first, StringChunk) && first.value[0] === "json_array(" && is(second, SQL)) return second.queryChunks;
+  for (const chunk of query.queryChunks) {
+    const cells = cellsOf(chunk);
+    if (cells) return cells;
+  }
+  return undefined;
+}

@@ -1,0 +1,63 @@
+// The values between Drizzle and a group: params, and the cells of plain and nested rows.
+import { type SQL, type SQLChunk, sql } from "drizzle-orm";
+import { Double, stringify, toInt } from "./json.js";
+import type { StatementResult } from "./sql.js";
+import type { Statement } from "./statement.js";
+
+/** Finds words and placeholders. It also matches quotes and comments, so that nothing is found inside them. */
+const tokens = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[\s\S]*?\*\/|\?|\w+/g;
+
+/** A write may begin with WITH too. Its keyword is reserved, so it can't be a name. */
+export function onlyReads(text: string): boolean {
+  const words = text.match(tokens)?.filter((token) => /^\w/.test(token)) ?? [];
+  return (
+    /^(select|values|with)$/i.test(words[0] ?? "") && !words.some((word) => /^(insert|update|delete)$/i.test(word))
+  );
+}
+
+/** Drizzle doesn't say which column a param is for. As in SQLite's drivers, a number beyond 2^53 is a double. */
+const paramOf = (value: unknown) =>
+  typeof value === "number" && Number.isFinite(value) && Math.abs(value) > Number.MAX_SAFE_INTEGER
+    ? new Double(value)
+    : value;
+
+/** Bytes are sent as base64, which SQL would take for text. */
+export function statementOf(text: string, given: unknown[]): Statement {
+  const params = given.map(paramOf);
+  if (!params.some((param) => param instanceof Uint8Array)) return { sql: text, params };
+  let next = 0;
+  const marked = (token: string) => (token === "?" && params[next++] instanceof Uint8Array ? "bytes(?)" : token);
+  return { sql: text.replace(tokens, marked), params };
+}
+
+export type Result = StatementResult<unknown[]>;
+
+/** Gives values the forms that SQLite has. */
+export function rowsOf({ columns, rows, warnings }: Result): unknown[][] {
+  for (const warning of warnings ?? []) console.warn(`lockstep: SQL: ${warning}`);
+  const plain = (value: unknown, i: number) => {
+    if (value !== null && columns[i]?.type === "json") return stringify(value);
+    return typeof value === "boolean" ? Number(value) : value;
+  };
+  return rows.map((row) => row.map(plain));
+}
+
+/**
+ * Nested rows travel as JSON, which has no bytes, and in which Drizzle rounds long numbers. So those become their
+ * literals. Short numbers stay, because Drizzle 1 may sort by the result.
+ */
+export function nested(cell: SQLChunk): SQL {
+  const needsLiteral = sql`typeof(${cell}) = 'blob' or length(${cell}) > 15`;
+  return sql`case when typeof(${cell}) = 'text' then 't' || ${cell} when ${needsLiteral} then quote(${cell}) else ${cell} end`;
+}
+
+/** Returns the value that a plain row has for a result of nested. */
+export function unnested(text: string | number): unknown {
+  if (typeof text === "number") return text;
+  if (text.startsWith("t")) return text.slice(1);
+  if (text.startsWith("X")) {
+    const pairs = text.slice(2, -1).match(/../g) ?? [];
+    return Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16));
+  }
+  return /^-?\d+$/.test(text) ? toInt(BigInt(text)) : Number(text);
+}
