@@ -1,9 +1,9 @@
 // Package typegen generates typed code for a schema's procedures, tables and topics, in TypeScript,
-// Python and Go.
+// Python and Go. It also describes the tables for Drizzle.
 //
 // # How data flows
 //
-//	schema document with "derived" ──Read──▶ Schema ──TypeScript, Python, Go──▶ one source file
+//	schema document with "derived" ──Read──▶ Schema ──TypeScript, Python, Go, Drizzle──▶ one source file
 //
 // Private procedures are left out. Package outline finds the abort codes.
 //

@@ -39,6 +39,7 @@ type table struct {
 	name     string
 	row, key *object // the fields of key are in the order of the key
 	indexes  *choice // nil if it has none
+	outline  outline.Table
 }
 
 type topic struct {
@@ -116,7 +117,7 @@ func (s *Schema) addTable(name string, doc outline.Table) error {
 	}
 	s.declare(row.asType(), name+"_row", "a row of the table "+name)
 	s.declare(key.asType(), name+"_key", "the key of a row of the table "+name)
-	s.tables = append(s.tables, table{name, row, key, s.indexes(name, doc)})
+	s.tables = append(s.tables, table{name, row, key, s.indexes(name, doc), doc})
 	return nil
 }
 

@@ -59,7 +59,8 @@ func generated(t *testing.T, s *Schema) map[string][]byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return map[string][]byte{"go": code, "ts": s.TypeScript(), "py": s.Python()}
+	return map[string][]byte{"go": code, "ts": s.TypeScript(), "py": s.Python(),
+		"drizzle.ts": s.Drizzle(Drizzle0), "drizzle-1.ts": s.Drizzle(Drizzle1)}
 }
 
 func TestGoldenFiles(t *testing.T) {

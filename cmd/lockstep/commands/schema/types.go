@@ -32,16 +32,18 @@ type typesOptions struct {
 func schemaTypes(a *cli.App) *cobra.Command {
 	var o typesOptions
 	c := &cobra.Command{
-		Use:   "types {GROUP | --file FILE} --lang ts|python|go",
+		Use:   "types {GROUP | --file FILE} --lang ts|python|go|drizzle|drizzle-1",
 		Short: "Generate typed code for a schema",
 		Long: `Generate typed functions for the procedures, tables and topics of a group, for the
 TypeScript, Python or Go client. Procedures that only read are sent as queries.
+drizzle describes the tables and their relations for Drizzle 0.45, and drizzle-1 for version 1.
 
 With --file, the schema comes from a file, and no cluster is needed. The code doesn't
 contain the group's name, so it serves all groups that have the schema.
 
 --check writes nothing. Its exit code is 1 if the file of --out is missing or outdated.`,
 		Example: `  lockstep schema types bank --lang ts --out bank.ts
+  lockstep schema types bank --lang drizzle --out tables.ts
   lockstep schema types bank --lang go --package bank --out bank/bank.go
   lockstep schema types --file schema.yaml --lang python --out bank.py --check`,
 		Args: cobra.MaximumNArgs(1),
@@ -66,13 +68,18 @@ contain the group's name, so it serves all groups that have the schema.
 		}),
 	}
 	o.conn.AddFlags(c)
-	c.Flags().StringVar(&o.language, "lang", "", "the `LANGUAGE` to generate: ts, python or go")
+	c.Flags().StringVar(&o.language, "lang", "", "the `LANGUAGE` to generate: "+languageNames)
 	c.Flags().StringVarP(&o.file, "file", "f", "", "read the schema from `FILE` instead of a group (- is standard input)")
 	c.Flags().StringVar(&o.out, "out", "", "write the code to `FILE` (default: standard output)")
 	c.Flags().StringVar(&o.pkg, "package", "", "the `NAME` of the Go package (default: that of the file of --out, or schema)")
 	c.Flags().BoolVar(&o.check, "check", false, "only check that the file of --out is up to date")
 	return c
 }
+
+const languageNames = "ts, python, go, drizzle or drizzle-1"
+
+// writtenIn has the language of the file for each value of --lang.
+var writtenIn = map[string]string{"ts": "ts", "python": "python", "go": "go", "drizzle": "ts", "drizzle-1": "ts"}
 
 var languageOfExtension = map[string]string{".ts": "ts", ".mts": "ts", ".cts": "ts", ".tsx": "ts", ".py": "python", ".go": "go"}
 
@@ -94,12 +101,12 @@ func (o *typesOptions) validate(cmd *cobra.Command, args []string) error {
 	case len(args) == 1 && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(args[0])):
 		return cli.Usagef("%s looks like a file, not a group: use --file %[1]s", args[0])
 	case o.language == "":
-		return cli.Usagef("--lang is missing: use ts, python or go")
-	case o.language != "ts" && o.language != "python" && o.language != "go":
-		return cli.Usagef("--lang: unknown language %q: use ts, python or go", o.language)
+		return cli.Usagef("--lang is missing: use %s", languageNames)
+	case writtenIn[o.language] == "":
+		return cli.Usagef("--lang: unknown language %q: use %s", o.language, languageNames)
 	case o.language != "go" && cmd.Flags().Changed("package"):
 		return cli.Usagef("--package is only for --lang go")
-	case ofOut != "" && ofOut != o.language:
+	case ofOut != "" && ofOut != writtenIn[o.language]:
 		return cli.Usagef("--out: %s is a file for --lang %s, not %s: change one of them", o.out, ofOut, o.language)
 	case cmd.Flags().Changed("package") && !typegen.IsGoPackage(o.pkg):
 		return cli.Usagef("--package: %q is not a name for a Go package: use one like bank", o.pkg)
@@ -131,6 +138,10 @@ func generateTypes(a *cli.App, cmd *cobra.Command, args []string, o *typesOption
 		return s.TypeScript(), nil
 	case "python":
 		return s.Python(), nil
+	case "drizzle":
+		return s.Drizzle(typegen.Drizzle0), nil
+	case "drizzle-1":
+		return s.Drizzle(typegen.Drizzle1), nil
 	}
 	return s.Go(o.pkg)
 }
