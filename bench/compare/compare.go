@@ -43,9 +43,10 @@ type Config struct {
 	// so that compactions count.
 	Large         int
 	LargeDuration time.Duration
-	// Tables and Shop add rows that compare only with PostgreSQL. Their zero values leave them out.
-	Tables TablesConfig
-	Shop   ShopConfig
+	// Tables, Shop and Functions add rows that compare only with PostgreSQL. Their zero values leave them out.
+	Tables    TablesConfig
+	Shop      ShopConfig
+	Functions FunctionsConfig
 	// NoSingle leaves out the transfers of the first row. Kills and Messages still apply.
 	NoSingle bool
 
@@ -90,7 +91,8 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("the large row: %w", err)
 		}
 	}
-	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts), c.Tables.validate(), c.Shop.validate())
+	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts),
+		c.Tables.validate(), c.Shop.validate(), c.Functions.validate(c.Accounts))
 }
 
 // Result is the result of Run. It has no figures if a check failed.
@@ -112,6 +114,7 @@ type Result struct {
 	LargeSeconds float64        `json:"large_seconds,omitempty"`            // duration of each measurement in Large
 	LargeToSmall float64        `json:"go_client_large_to_small,omitempty"` // its rate in Large, relative to that on Accounts
 	Brokers      []BrokerLine   `json:"brokers,omitempty"`
+	Functions    []FunctionLine `json:"functions,omitempty"`
 	// These are nil if their rows weren't measured. They are embedded, because bench prints only top-level lists as tables.
 	*TablesResult
 	*ShopResult
@@ -155,7 +158,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err = r.addRows(ctx, cfg); !r.Checks.OK() {
 		r.Yardstick, r.Peers, r.Pipelined, r.Contended, r.Reads, r.Brokers = nil, nil, nil, nil, nil, nil
 		r.Large, r.LargeSeconds, r.LargeToSmall = nil, 0, 0
-		r.TablesResult, r.ShopResult = nil, nil
+		r.TablesResult, r.ShopResult, r.Functions = nil, nil, nil
 	} else if err != nil && r.TablesResult == nil { // that row is the last, and its lines show their own errors
 		r.Notes = append(r.Notes, "an error ended the run before its last row")
 	}
@@ -290,7 +293,7 @@ func (c *Config) record(of *record.Course) record.Run {
 // result with tables. If a check failed, that has no figures.
 func (r *Result) Reports(ctx context.Context) []report.Result {
 	title := "the same transfers"
-	if len(r.Peers) == 0 && (r.TablesResult != nil || r.ShopResult != nil) {
+	if len(r.Peers) == 0 && (r.TablesResult != nil || r.ShopResult != nil || r.Functions != nil) {
 		title = "the same work"
 	}
 	common := r.record.Report(ctx, title, r.Checks)

@@ -7,8 +7,8 @@
 // In that first row of the comparison, each connection has one request at a time. The other rows start
 // new systems: for pipelines, few accounts, reads, and many accounts (rows.go).
 //
-// Two rows compare only with PostgreSQL, which must give the same answers: reports, an export and an index
-// on a whole table (tables.go), and TPC-C's mix (shop.go).
+// Three rows compare only with PostgreSQL, which must give the same answers: reports, an export and an index
+// on a whole table (tables.go), TPC-C's mix (shop.go), and transaction functions (functions.go).
 //
 // The balances of every system are checked. If a check fails, there are no figures for any of them.
 package compare

@@ -48,6 +48,11 @@ func (r *Result) addRows(ctx context.Context, cfg Config) (err error) {
 			return err
 		}
 	}
+	if cfg.Functions.Measured {
+		if err := r.addFunctions(ctx, cfg.ofRow("functions")); err != nil {
+			return fmt.Errorf("functions: %w", err)
+		}
+	}
 	if cfg.Shop.Warehouses > 0 {
 		if err := r.addShop(ctx, cfg.ofRow("shop")); err != nil {
 			return fmt.Errorf("shop: %w", err)
@@ -160,7 +165,7 @@ func (r *Result) rowTables() (all []report.Table) {
 	add(r.Contended, "transfers")
 	add(r.Reads, "reads")
 	add(r.Large, "transfers")
-	return slices.Concat(all, r.ShopResult.tables(r.Connections), r.TablesResult.tables())
+	return slices.Concat(all, functionTables(r.Functions, r.Connections), r.ShopResult.tables(r.Connections), r.TablesResult.tables())
 }
 
 // chooseDepth tries pipelines of 1, 2, 4, … operations up to all that are in flight, and keeps the fastest.

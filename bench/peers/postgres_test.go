@@ -34,9 +34,13 @@ func tinyRow(t *testing.T, row string) compare.Config {
 		Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: dir, Group: "bench"},
 		Connections: 4, Accounts: 2, Duration: 100 * time.Millisecond, Repeat: 2, Seed: 1, NoSingle: true,
 	}
-	if row == "tables" {
+	switch row {
+	case "tables":
 		cfg.Tables = compare.TablesConfig{Rows: 2500, Memory: 512 << 20, Postgres: single}
-	} else {
+	case "functions":
+		cfg.Functions = compare.FunctionsConfig{Measured: true, Postgres: usual}
+		cfg.Accounts, cfg.Repeat, cfg.Duration = 1500, 1, time.Second
+	default:
 		cfg.Shop = compare.ShopConfig{Warehouses: 1, Scale: 0.01, Postgres: usual}
 		cfg.Duration = 500 * time.Millisecond
 	}
@@ -104,6 +108,17 @@ func TestSlowBothSystemsAnswerAlikeInTheShop(t *testing.T) {
 	}
 	if tables := r.Reports(ctx)[0].Tables; len(tables) != 1 {
 		t.Errorf("the report has the tables %+v", tables)
+	}
+}
+
+func TestSlowBothSystemsRunTheSameFunctions(t *testing.T) {
+	ctx := benchtest.Context(t)
+	r, err := compare.Run(ctx, tinyRow(t, "functions"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if tables := r.Reports(ctx)[0].Tables; len(r.Functions) != 6 || len(r.Checks) != 2 || len(tables) != 1 {
+		t.Errorf("got %+v, with the checks %v and the tables %+v", r.Functions, r.Checks, tables)
 	}
 }
 

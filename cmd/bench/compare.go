@@ -54,12 +54,15 @@ without and with pipelines. The row "large" takes minutes, so it runs only if yo
 in --only or give --large. It repeats the first row with many accounts and long turns. It
 also measures Lockstep's Go client there, relative to --accounts.
 
-Two more rows compare only with PostgreSQL, which must give the same answers. Like
+Three more rows compare only with PostgreSQL, which must give the same answers. Like
 "large", each runs only if you name it or give one of its flags.
 
 "tables" loads --rows orders into one node and one server. A turn has six reports, four
 more, an export to CSV, and the build of an index. Its ratios are Lockstep's time divided
 by PostgreSQL's, so less is better.
+
+"functions" has transactions that read, decide and write, with a round trip for each
+statement. PostgreSQL runs them at the level serializable.
 
 "shop" is TPC-C's mix, with PL/pgSQL functions in PostgreSQL. The figure "shop rate
 lockstep to postgresql" is Lockstep's rate divided by PostgreSQL's, so more is better.
@@ -119,7 +122,7 @@ memory as a node of Lockstep.`,
 	f.BoolVar(&cfg.SQL, "sql", true, "add Lockstep's transfers as SQL; --sql=false leaves them out")
 	f.BoolVar(&cfg.Pipelined, "pipelined", true, "add the row in which each system may pipeline; --pipelined=false leaves it out")
 	f.IntVar(&cfg.Contended, "contended", 10, "number of accounts in the row with contention; 0 leaves it out")
-	f.StringSliceVar(&only, "only", nil, "`ROWS` to measure: "+strings.Join(compareRows, ", ")+" (default: all but the last three)")
+	f.StringSliceVar(&only, "only", nil, "`ROWS` to measure: "+strings.Join(compareRows, ", ")+" (default: all but the last four)")
 	f.IntVar(&cfg.Large, "large", 1_000_000, "number of accounts in the row large")
 	f.DurationVar(&cfg.LargeDuration, "large-duration", 40*time.Second, "measured time per turn in the row large")
 	f.IntVar(&cfg.Tables.Rows, "rows", 2_000_000, "number of orders in the row tables")
@@ -135,7 +138,7 @@ memory as a node of Lockstep.`,
 	return cmd
 }
 
-var compareRows = []string{"single", "failover", "messages", "pipelined", "contended", "reads", "large", "shop", "tables"}
+var compareRows = []string{"single", "failover", "messages", "pipelined", "contended", "reads", "large", "functions", "shop", "tables"}
 
 // The flags of the rows that run only on request.
 var (
@@ -144,12 +147,13 @@ var (
 	tablesFlags = []string{"rows", "only-reports", "memory"}
 )
 
-// findPostgres lets the rows shop and tables start PostgreSQL. If --peers excludes it, Validate refuses them.
+// findPostgres lets the rows functions, shop and tables start PostgreSQL. If --peers excludes it, Validate refuses them.
 func findPostgres(cfg *compare.Config, names []string) (err error) {
-	needed := cfg.Shop.Warehouses != 0 || cfg.Tables.Rows != 0
+	needed := cfg.Shop.Warehouses != 0 || cfg.Tables.Rows != 0 || cfg.Functions.Measured
 	allowed := len(names) == 0 || slices.Contains(names, "postgresql")
 	if needed && allowed {
 		cfg.Tables.Postgres, cfg.Shop.Postgres, err = peers.FindPostgres(cfg.Cluster.Dir, cluster.NodeMemory(cluster.DefaultNodes))
+		cfg.Functions.Postgres = cfg.Shop.Postgres
 	}
 	return err
 }
@@ -182,6 +186,7 @@ func selectRows(cfg *compare.Config, only []string, given func(flag string) bool
 		return named
 	}
 	cfg.NoSingle, cfg.Reads, cfg.Pipelined = !keep("single", true), keep("reads", true), keep("pipelined", cfg.Pipelined, "pipelined")
+	cfg.Functions.Measured = keep("functions", true)
 	count := func(row string, n *int, flags ...string) {
 		if !keep(row, *n != 0, flags...) {
 			*n = 0
