@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/jackc/pgx/v5"
-
 	"lockstep/bench/check"
 	"lockstep/bench/internal/harness"
 	"lockstep/bench/report"
@@ -65,14 +63,10 @@ func (r *Result) addFunctions(ctx context.Context, cfg Config) error {
 		}
 		defer shared.Close()
 		theirs := &postgresFunctions{}
-		for range cfg.Connections {
-			conn, err := pgx.Connect(ctx, p.postgres.URL())
-			if err != nil {
-				return fmt.Errorf("connecting to postgresql: %w", err)
-			}
-			defer disconnect(conn)
-			theirs.callers = append(theirs.callers, conn)
+		if theirs.callers, err = p.connect(ctx, cfg.Connections); err != nil {
+			return err
 		}
+		defer disconnect(theirs.callers...)
 		both := [2]functionSystem{ownSide: &ownFunctions{shared, p.cluster.Group}, postgresSide: theirs}
 		if err := p.exec(ctx, functionsTables); err != nil {
 			return err

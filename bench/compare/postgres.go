@@ -58,8 +58,23 @@ func withPair(ctx context.Context, own cluster.Config, start func(context.Contex
 	return run(p)
 }
 
-func disconnect(conn *pgx.Conn) {
-	_ = conn.Close(context.Background()) // the server is about to be stopped
+// connect opens a connection to PostgreSQL for each caller.
+func (p *pair) connect(ctx context.Context, callers int) (conns []*pgx.Conn, err error) {
+	for range callers {
+		conn, err := pgx.Connect(ctx, p.postgres.URL())
+		if err != nil {
+			disconnect(conns...)
+			return nil, fmt.Errorf("connecting to postgresql: %w", err)
+		}
+		conns = append(conns, conn)
+	}
+	return conns, nil
+}
+
+func disconnect(conns ...*pgx.Conn) {
+	for _, conn := range conns {
+		_ = conn.Close(context.Background()) // the server is about to be stopped
+	}
 }
 
 // exec sends each text to PostgreSQL by itself, because VACUUM can't share a transaction.

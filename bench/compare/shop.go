@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/jackc/pgx/v5"
-
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
 	"lockstep/bench/internal/harness"
@@ -92,14 +90,10 @@ func (r *Result) addShop(ctx context.Context, cfg Config) error {
 		}
 		defer shared.Close()
 		theirs := &postgresShop{pair: p}
-		for range cfg.Connections {
-			conn, err := pgx.Connect(ctx, p.postgres.URL())
-			if err != nil {
-				return fmt.Errorf("connecting to postgresql: %w", err)
-			}
-			defer disconnect(conn)
-			theirs.callers = append(theirs.callers, conn)
+		if theirs.callers, err = p.connect(ctx, cfg.Connections); err != nil {
+			return err
 		}
+		defer disconnect(theirs.callers...)
 		both := [2]*shopTurns{
 			ownSide:      {system: &ownShop{p.cluster, shared}, about: (&ownPeer{version: p.version}).About()},
 			postgresSide: {system: theirs, about: p.postgres.About()},

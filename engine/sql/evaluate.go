@@ -270,7 +270,8 @@ func (e *evaluation) read(into []target, values []value.Value, misfit string, in
 	if last := len(into) - 1; last >= 0 && into[last].column == e.table.RevisionIndex() {
 		row.revision, into = values[last].Int(), into[:last]
 	}
-	if row.misfit = cmp.Or(misfit, fill(into, values, row.fields, row.given, inserts)); !inserts {
+	row.misfit = cmp.Or(misfit, fill(into, values, row.fields, row.given, inserts))
+	if !inserts {
 		row.key = string(keys.AppendTuple(make([]byte, 0, 64), values[:len(e.table.Key)]))
 	}
 	return row

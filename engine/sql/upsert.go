@@ -77,7 +77,8 @@ func (e *evaluation) proposed(row *newRow) (value.Value, error) {
 			continue
 		}
 		v, cost, err := t.Columns[c].Compute(value.CopyObject(t.RowType.Shape, fields))
-		if e.cost += cost; err != nil {
+		e.cost += cost
+		if err != nil {
 			v = value.Value{}
 		} else if row.given[c] && !row.fields[c].IsNull() && !value.Equal(row.fields[c], v) {
 			return refuse(c, " is computed, and has another value than the given one: leave it out")
