@@ -3,9 +3,11 @@ package node_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/router/node"
 )
 
 // slowCheck costs about 20,000 units per row, so a backfill advances only a few rows at a time.
@@ -13,6 +15,22 @@ var slowCheck = `{expr: "` + strings.Repeat("[1, 2, 3, 4, 5, 6, 7, 8].all(a, [1,
 
 func notes(checks, indexes string) string {
 	return "tables: {notes: {columns: {id: {type: int}, text: {type: string}}, key: [id], checks: [" + checks + "], indexes: {" + indexes + "}}}"
+}
+
+// haltableChanges starts a node with the group notes. Its schema changes take no step while halted is set,
+// so they can't end before a test has looked at them.
+func haltableChanges(t *testing.T) (m *member, halted *atomic.Bool) {
+	halted = new(atomic.Bool)
+	m = cluster(t, 1, 0, func(cfg *node.Config) {
+		node.Halt(cfg, func(step string) bool { return step == "change the schema of notes" && halted.Load() })
+	})[0]
+	m.must("POST", "/v1/groups", `{"name": "notes", "nodes": ["n1"]}`)
+	m.must("PUT", "/v1/groups/notes/schema", notes("", ""))
+	return m, halted
+}
+
+func (m *member) isBuilding() bool {
+	return strings.Contains(m.must("GET", "/v1/status", ""), `"state":"building"`)
 }
 
 func (m *member) writeNotes(rows int) {
@@ -51,13 +69,12 @@ func (m *member) putSchema(t *testing.T, query, doc string) (int, changeAnswer) 
 // status shows the progress.
 func TestSlowChangeInSteps(t *testing.T) {
 	t.Parallel()
-	m := cluster(t, 1, 0)[0]
-	m.must("POST", "/v1/groups", `{"name": "notes", "nodes": ["n1"]}`)
-	m.must("PUT", "/v1/groups/notes/schema", notes("", ""))
+	m, halted := haltableChanges(t)
 	const rows = 1500
 	m.writeNotes(rows)
 
 	// The deadline passes, but the change continues.
+	halted.Store(true)
 	slow := notes(slowCheck, "by_text: {columns: [text]}")
 	var a changeAnswer
 	status := 504
@@ -75,6 +92,7 @@ func TestSlowChangeInSteps(t *testing.T) {
 		t.Errorf("status says nothing of the change: %s", text)
 	}
 	// The same document again waits for the same change.
+	halted.Store(false)
 	if status, a = m.putSchema(t, "?timeout=50", slow); status != 200 || a.Version < 9 {
 		t.Fatalf("asked for again: %d %+v", status, a)
 	}
@@ -100,13 +118,15 @@ func TestSlowChangeInSteps(t *testing.T) {
 		t.Errorf("a refused change holds: %s", text)
 	}
 	// A write that violates a pending change commits, and the change is abandoned.
+	halted.Store(true)
 	answer := make(chan changeAnswer, 1)
 	go func() {
 		_, a := m.putSchema(t, "?timeout=50", notes(strings.Replace(slowCheck, "negative", "below_zero", 1)+", {expr: \"row.text != 'bad'\", code: bad_text}", ""))
 		answer <- a
 	}()
-	awaits(t, "the change begins", func() bool { return strings.Contains(m.must("GET", "/v1/status", ""), `"state":"building"`) })
+	awaits(t, "the change begins", m.isBuilding)
 	m.must("POST", "/v1/groups/notes/transactions", `{"steps": [{"update": {"table": "notes", "key": ["4"], "set": {"text": "'bad'"}}}]}`)
+	halted.Store(false)
 	if a := <-answer; a.Code != "invalid" || a.Broken != 1 || len(a.Errors) != 1 || !strings.Contains(a.Errors[0].Detail, "the row with key [4] does not pass the check bad_text; revision ") {
 		t.Errorf("a change that a write breaks: %+v", a)
 	}

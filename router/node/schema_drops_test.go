@@ -80,25 +80,20 @@ func TestACarefulChangeDropsNothing(t *testing.T) {
 // A request that joins a running change also learns what it drops.
 func TestSlowACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
 	t.Parallel()
-	m := cluster(t, 1, 0)[0]
-	m.must("POST", "/v1/groups", `{"name": "notes", "nodes": ["n1"]}`)
-	m.must("PUT", "/v1/groups/notes/schema", notes("", ""))
+	m, halted := haltableChanges(t)
 	const rows = 1500
 	m.writeNotes(rows)
 	slow := strings.Replace(notes(slowCheck, ""), "text: {type: string}", "", 1)
 	if status, a := m.putSchema(t, "?drops=refuse", slow); status != 409 || a.Code != "drops_data" {
 		t.Errorf("before it begins: %d %+v", status, a)
 	}
+	halted.Store(true)
 	answer := make(chan changeAnswer, 1)
 	go func() {
 		_, a := m.putSchema(t, "?timeout=50", slow)
 		answer <- a
 	}()
-	for end := time.Now().Add(patience); !strings.Contains(m.must("GET", "/v1/status", ""), `"state":"building"`); {
-		if time.Now().After(end) {
-			t.Fatal("the change does not begin")
-		}
-	}
+	awaits(t, "the change begins", m.isBuilding)
 	joined := make(chan string, 1)
 	go func() {
 		_, _, text := m.ask("PUT", "/v1/groups/notes/schema?timeout=50", "application/yaml", []byte(slow))
@@ -108,6 +103,7 @@ func TestSlowACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
 	if want := fmt.Sprintf(`"lost":[{"place":"tables.notes.columns.text","rows":%d,"all":true}]`, rows); !strings.Contains(text, want) || !strings.Contains(text, `"dropping":{"schema":1,"revision":`) || !strings.Contains(text, `"log_from_start":true`) {
 		t.Errorf("while it is under way: %s", text)
 	}
+	halted.Store(false)
 	if a := <-answer; a.Version == 0 {
 		t.Errorf("the change itself: %+v", a)
 	}
