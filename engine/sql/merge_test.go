@@ -323,3 +323,59 @@ func TestAJoinGetsTheMemoryThatMergedRowsHaveBorrowed(t *testing.T) {
 		rows.Close()
 	}
 }
+
+func TestADroppedRowGivesBackExactlyItsMemory(t *testing.T) {
+	const other = 1000 // bytes that the statement holds for something else
+	r := &run{memory: other}
+	c := &mergingCursor{inner: &cursor{run: r}, merged: mergedRows{width: 2}}
+	// An equal share for each row would be too much for the short ones, which come first.
+	var keyBytes int
+	var rowBytes []int
+	for i := range rowsPerChunk + 2 {
+		key := []byte(strings.Repeat("k", i%12) + fmt.Sprint(i)) // some are short, and some long
+		row := c.merged.add(key)
+		row[0], row[1] = value.OfInt(1), value.OfString(strings.Repeat("x", i))
+		keyBytes += memoryOfKey(key)
+		rowBytes = append(rowBytes, memoryOf(row[0])+memoryOf(row[1]))
+		must(0, c.take(memoryOfKey(key)+rowBytes[i], mergeBudget{borrowed: spillBytes}))
+	}
+	for i, want := range rowBytes {
+		if i == 0 { // the maps go with the first row
+			want += keyBytes
+		}
+		row, before := c.merged.first(), r.memory
+		c.dropFirst()
+		if got := before - r.memory; got != want {
+			t.Fatalf("row %d gives back %d bytes, want %d", i, got, want)
+		}
+		if !row[1].IsNull() || c.merged.short != nil || c.merged.long != nil {
+			t.Fatalf("the text or the key of row %d is still in memory", i)
+		}
+	}
+	if c.merged.chunks[0] != nil {
+		t.Error("the first chunk is still in memory")
+	}
+	c.release()
+	if r.memory != other {
+		t.Errorf("the statement holds %d bytes, want %d", r.memory, other)
+	}
+}
+
+func TestDroppedRowsGiveBackNoMoreThanWasBorrowed(t *testing.T) {
+	r := &run{}
+	c := &mergingCursor{inner: &cursor{run: r}, merged: mergedRows{width: 1}}
+	for key := range byte(3) { // only the first row fits without borrowing
+		row := c.merged.add([]byte{key})
+		must(0, c.take(shortKeyBytes+memoryOf(row[0]), mergeBudget{bytes: 1, borrowed: spillBytes}))
+	}
+	for !c.merged.isEmpty() {
+		c.dropFirst()
+		if r.memory < 0 {
+			t.Fatalf("the statement holds %d bytes", r.memory)
+		}
+	}
+	c.release()
+	if r.memory != 0 || r.hashBytes != 0 {
+		t.Errorf("%d and %d bytes are left", r.memory, r.hashBytes)
+	}
+}

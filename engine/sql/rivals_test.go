@@ -187,3 +187,27 @@ func TestAWrittenListKeepsItsIndexBesideACollation(t *testing.T) {
 		}
 	}
 }
+
+// The usual plan is prepared already, so only the other one words a hint for the misspelled column. That hint asks for
+// the table with the alias's name, and so finds the abort of the first statement. No row may be added to that statement.
+func TestAnEarlierAbortEndsAStatementThatChangesItsPlan(t *testing.T) {
+	const document = `# ordered
+tables:
+  guests: {key: [id], columns: {id: {type: int}, age: {type: int}, nights: {type: int}}}
+  notes: {key: [id], columns: {id: {type: int}, room: {type: string}}}
+  visits:
+    key: [id]
+    columns: {id: {type: int}, state: {type: int}, day: {type: int}, room: {type: string}}
+    indexes: {by_state: {columns: [state]}, by_day: {columns: [day]}}`
+	const text = `insert into notes select id, "Ro om" from visits as guests where state = ? and day = ? @ `
+	// Each pair of values is rare in another index, so one of them has the usual plan.
+	for first, second := range map[string]string{"[1, 0]": "[0, 1]", "[0, 1]": "[1, 0]"} {
+		g := newGroup(t, document)
+		g.write("execute", "insert into visits select value, value = 1, value = 2, 'r' from generate_series(1, 1000)")
+		must(g.evaluate(bodyOf(text+first, ""), false))
+		got := g.write("execute", "insert into guests values (1, 30, 2), (1, 40, 2) ;; "+text+second)
+		if !strings.HasPrefix(got, "aborted: already_exists at statements[0]") {
+			t.Errorf("with %s: %s", second, got)
+		}
+	}
+}
