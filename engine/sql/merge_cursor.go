@@ -89,6 +89,11 @@ func (c *mergingCursor) Next() error {
 	}
 	// The sort would need more for the single rows. A join may need the last quarter.
 	budget.borrowed = min(budget.borrowed, (spillBytes-r.memory)*3/4)
+	// A join gets borrowed memory only if the statement begins anew, which it can't once it has returned a row.
+	// Groups that are read in their order return rows early, and so may another branch of a union.
+	if c.inner.plan.sorts || r.statement.hasWord("union") {
+		budget.borrowed = 0
+	}
 	budget.bytes = min(budget.bytes, hashBytes-r.hashBytes)
 	return r.fail(c.merge(budget))
 }

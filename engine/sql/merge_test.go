@@ -308,7 +308,7 @@ func TestManyGroupsBorrowTheMemoryOfTheSort(t *testing.T) {
 // The first rows are filtered out, so the join builds its list of keys after the merged rows have borrowed.
 func TestAJoinGetsTheMemoryThatMergedRowsHaveBorrowed(t *testing.T) {
 	g := numbers(t, 20_000)
-	const text = `select a.name, sum(a.id) from numbers a cross join numbers b on b.n = a.n and b.id + 0 = a.id
+	const text = `select a.name || '', sum(a.id) from numbers a cross join numbers b on b.n = a.n and b.id + 0 = a.id
 		where substr(a.name, 5, 1) > '1' and length(a.name) = 8 group by 1`
 	for _, free := range []int{205_000, 220_000, 240_000} { // the rows are merged in rounds, so the moment matters
 		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{}))
@@ -377,5 +377,27 @@ func TestDroppedRowsGiveBackNoMoreThanWasBorrowed(t *testing.T) {
 	c.release()
 	if r.memory != 0 || r.hashBytes != 0 {
 		t.Errorf("%d and %d bytes are left", r.memory, r.hashBytes)
+	}
+}
+
+// These have returned a row when the join builds its list of keys, so they can't begin anew.
+func TestMergedRowsLeaveTheMemoryToAJoinAfterTheFirstRow(t *testing.T) {
+	g := numbers(t, 5000)
+	for text, want := range map[string]int{
+		`select * from (select id, sum(n) s from numbers group by id) a
+			left join numbers b on b.n = case when a.id > 400 then a.s end and b.id + 0 = a.id`: 5000,
+		`select 'first', 0 union all select * from (select a.name || '', sum(a.id) s from numbers a
+			cross join numbers b on b.n = a.n and b.id + 0 = a.id where a.id + 0 >= 400 group by 1)`: 4601,
+	} {
+		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{}))
+		rows.run.memory, rows.run.hashBytes = spillBytes-130_000, hashBytes // as if the tables were large
+		count := 0
+		for rows.Next() {
+			count++
+		}
+		if rows.Err() != nil || count != want {
+			t.Errorf("%s: %d rows, error: %v", text, count, rows.Err())
+		}
+		rows.Close()
 	}
 }
