@@ -81,6 +81,21 @@ func TestSelectSendsParamsAndFindsFields(t *testing.T) {
 	}
 }
 
+// Amsterdam's offset had seconds until 1937. Without them, the text would mean another instant.
+func TestSQLSendsTheInstantOfATimeInAnyZone(t *testing.T) {
+	noon := time.Date(1930, 1, 1, 12, 0, 0, 0, time.UTC)
+	amsterdam, berlin := noon.In(time.FixedZone("AMT", 19*60+32)), noon.In(time.FixedZone("CET", 3600))
+	cl, n := answering(t, `{"columns":[],"rows":[]}`)
+	s := client.Statement{SQL: "select", Params: []any{amsterdam, &amsterdam, berlin, (*time.Time)(nil)}}
+	if _, err := cl.SQL(t.Context(), "bank", s, client.SQLOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	want := `{"params":["1930-01-01T12:00:00Z","1930-01-01T12:00:00Z","1930-01-01T13:00:00+01:00",null],"sql":"select"}`
+	if got := n.requests()[0].body; got != want {
+		t.Errorf("sent %s", got)
+	}
+}
+
 func TestStreamSQLReportsEveryEarlyEnd(t *testing.T) {
 	for end, want := range map[string]string{
 		`{"complete":true,"rows":2}`: "<nil>",
