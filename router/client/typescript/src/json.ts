@@ -94,8 +94,12 @@ function write(value: unknown, place: string): string {
       if (!Number.isFinite(value)) throw refuse(`is ${value}, which JSON can't express`);
       if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
       // Nodes accept it as an int, although it may have been rounded already. A larger one can only be a double.
-      if (Math.abs(value) <= 2 ** 64)
-        throw refuse(`is ${value}, which may have been rounded: pass it as a bigint, or name a double in paramShape`);
+      if (Math.abs(value) <= 2 ** 64) {
+        const inSql = `for a double column in SQL, pass the string "${value.toExponential()}"`;
+        throw refuse(
+          `is ${value}, which may have been rounded: pass it as a bigint, or name a double in paramShape; ${inSql}`,
+        );
+      }
       return value.toExponential();
     case "object":
       break;
