@@ -1,0 +1,302 @@
+//go:build clients
+
+package conformance
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/router/columntype"
+	"lockstep/txlog/testkit/wait"
+)
+
+var (
+	valueSeed    = flag.Uint64("values.seed", 1, "the seed of TestAValueHasOneMeaningInEveryClient")
+	valueDraws   = flag.Int("values.draws", 8, "values of each type that it draws besides the extremes")
+	valueDefects = flag.Bool("values.defects", false, "also check the values that withoutDefects leaves out")
+)
+
+// Besides UTC, these are far on both sides of it. They have daylight saving time, and offsets with minutes.
+var valueZones = []string{"UTC", "Pacific/Chatham", "America/St_Johns"}
+
+// valuesPlan tells a driver which statements to run, in this order. The driver returns a line for each difference.
+type valuesPlan struct {
+	Server string       `json:"server"`
+	Group  string       `json:"group"`
+	Zone   string       `json:"zone"` // the program's time zone
+	Checks []valueCheck `json:"checks"`
+}
+
+// valueCheck is a statement whose result has the single column v.
+type valueCheck struct {
+	Call   string       `json:"call"` // the client's method: sql, execute or transaction
+	SQL    string       `json:"sql"`
+	Params []typedValue `json:"params,omitempty"`
+	Want   []typedValue `json:"want"`
+}
+
+// What a client has written equals itself, and comes back as the same value of the same type in the client's language.
+func TestAValueHasOneMeaningInEveryClient(t *testing.T) {
+	c := startCluster(t, clusterOptions{Group: "g", Schema: valuesSchema(), Env: []string{"TZ=Asia/Kathmandu"}})
+	for _, language := range []struct {
+		name  string
+		tick  time.Duration
+		drive func(*testing.T, valuesPlan) []string
+	}{
+		{"Go", time.Nanosecond, checkValuesInGo},
+		{"TypeScript", time.Nanosecond, valuesProcess("node", "../typescript/test/values.mjs")},
+		{"Python", time.Microsecond, valuesProcess("python3", "../python/tests/values.py")},
+	} {
+		for i, zone := range valueZones {
+			t.Run(language.name+" in "+zone, func(t *testing.T) {
+				in := inventor{rand.New(rand.NewPCG(*valueSeed, uint64(i))), language.tick}
+				plan := valuesPlan{Server: c.servers(), Group: c.Group, Zone: zone, Checks: inventChecks(t, in)}
+				for _, difference := range language.drive(t, plan) {
+					t.Error(difference)
+				}
+			})
+		}
+	}
+}
+
+// valuesSchema has a table for each type, such as ints.
+func valuesSchema() string {
+	schema := "tables:\n"
+	for _, of := range columntype.All() {
+		declared := of.Name
+		if of.Scaled {
+			declared += fmt.Sprintf(", scale: %d", decimalScale)
+		}
+		schema += fmt.Sprintf("  %s: {key: [id], columns: {id: {type: int}, v: {type: %s, optional: true}}}\n", tableOf(of.Name), declared)
+	}
+	return schema
+}
+
+func tableOf(typeName string) string { return strings.TrimSuffix(typeName, "s") + "s" }
+
+func inventChecks(t *testing.T, in inventor) (checks []valueCheck) {
+	var columns []valueColumn
+	for _, of := range columntype.All() {
+		column := in.column(of.Name, *valueDraws)
+		if len(column.values) == 0 {
+			t.Fatalf("add the type %s to inventor.extremes and inventor.draw", of.Name)
+		}
+		column.values = append(column.values, typedValue{Type: "null"})
+		columns = append(columns, column)
+		checks = append(checks, writeChecks(column)...)
+		checks = append(checks, equalityChecks(column)...)
+		checks = append(checks, expressionChecks(column)...)
+	}
+	for _, first := range columns {
+		for _, second := range columns {
+			checks = append(checks, unionChecks(first, second)...)
+		}
+	}
+	return checks
+}
+
+// placeholder returns the SQL for a param, and the value that a program passes for it.
+func placeholder(value typedValue) (string, typedValue) {
+	switch {
+	case value.Type == "bytes":
+		return "bytes(?)", value
+	case value.Type == "json" && strings.HasPrefix(value.Text, `"`): // a string is read as the text of a document
+		return "?", typedValue{"string", value.Text}
+	}
+	return "?", value
+}
+
+// writeChecks fill the table in both ways, and read plain rows. A row's id is the index of its value.
+func writeChecks(column valueColumn) (checks []valueCheck) {
+	var rows []string
+	var params []typedValue
+	for id, value := range column.values {
+		mark, param := placeholder(value)
+		rows = append(rows, fmt.Sprintf("(%d, %s)", id, mark))
+		params = append(params, param)
+	}
+	table := tableOf(column.typeName)
+	insert := fmt.Sprintf("insert into %s (id, v) values %s returning v", table, strings.Join(rows, ", "))
+	for _, call := range []string{"execute", "transaction"} {
+		checks = append(checks,
+			valueCheck{call, "delete from " + table, nil, []typedValue{}},
+			valueCheck{call, insert, params, column.values},
+			valueCheck{"sql", "select v from " + table + " order by id", nil, column.values},
+			valueCheck{call, "update " + table + " set v = v returning v", nil, column.values},
+		)
+	}
+	return checks
+}
+
+// equalityChecks expect that each value finds its own row, and no other.
+func equalityChecks(column valueColumn) (checks []valueCheck) {
+	for id, value := range column.values {
+		operator := "="
+		if value.Type == "null" {
+			operator = "is"
+		}
+		mark, param := placeholder(value)
+		find := fmt.Sprintf("select id as v from %s where v %s %s", tableOf(column.typeName), operator, mark)
+		checks = append(checks, valueCheck{"sql", find, []typedValue{param}, []typedValue{{"int", strconv.Itoa(id)}}})
+	}
+	return checks
+}
+
+// expressionChecks read the values through expressions that only pass them on.
+func expressionChecks(column valueColumn) []valueCheck {
+	table := tableOf(column.typeName)
+	subquery := fmt.Sprintf("select (select b.v from %[1]s b where b.id = a.id) as v from %[1]s a order by id", table)
+	checks := []valueCheck{{"sql", subquery, nil, column.values}}
+
+	column = inSQLForm(withoutDefects(column, column))
+	for _, statement := range []string{
+		"select coalesce(null, v) as v from %s%s order by id",
+		"select case when id >= 0 then v end as v from %s%s order by id",
+		"select max(v) as v from %s%s group by id order by id",
+	} {
+		checks = append(checks, valueCheck{"sql", fmt.Sprintf(statement, table, column.where), nil, column.values})
+	}
+	returning := fmt.Sprintf("update %s set v = v%s returning coalesce(v, v) as v", table, column.where)
+	return append(checks, valueCheck{"execute", returning, nil, column.values})
+}
+
+// inSQLForm returns what TYPES.md promises for an expression or a union: "bools, durations and json keep their form in SQL".
+func inSQLForm(column valueColumn) valueColumn {
+	var typeName string
+	var convert func(text string) string
+	switch column.typeName {
+	case "bool":
+		typeName = "int"
+		convert = strings.NewReplacer("true", "1", "false", "0").Replace
+	case "duration":
+		typeName = "int"
+		convert = func(text string) string {
+			d, _ := time.ParseDuration(text) // the inventor has written it
+			return strconv.FormatInt(int64(d), 10)
+		}
+	case "json":
+		typeName = "string"
+		convert = func(text string) string { return text }
+	default:
+		return column
+	}
+	converted := valueColumn{typeName: typeName, where: column.where}
+	for _, value := range column.values {
+		if value.Type != "null" {
+			value = typedValue{typeName, convert(value.Text)}
+		}
+		converted.values = append(converted.values, value)
+	}
+	return converted
+}
+
+// withoutDefects leaves out the values that a node is known to answer wrongly in an expression, or
+// in a union with the other column. Remove a case when its defect is repaired.
+func withoutDefects(column, other valueColumn) valueColumn {
+	var isAffected func(typedValue) bool
+	switch {
+	case *valueDefects:
+		return column
+	case column.typeName == "uint" && other.typeName == "uint":
+		// Those below 2^63 count as ints. With larger ones the column's type is any, so clients return strings.
+		isAffected = func(value typedValue) bool {
+			_, err := strconv.ParseInt(value.Text, 10, 64)
+			return err == nil
+		}
+	case inSQLForm(column).typeName == "int" && other.typeName == "double":
+		// The column's type is double, but a large int is a string. Go rounds it, and the other clients fail.
+		isAffected = isLargeInt
+	case column.typeName == "string" && other.typeName == "timestamp":
+		// Text with nine fractional digits is taken for a timestamp, and loses its zeros.
+		isAffected = func(value typedValue) bool { return strings.HasSuffix(value.Text, ".000000000Z") }
+	default:
+		return column
+	}
+	rest := valueColumn{typeName: column.typeName}
+	var ids []string
+	for id, value := range inSQLForm(column).values {
+		if !isAffected(value) {
+			rest.values = append(rest.values, column.values[id])
+			ids = append(ids, strconv.Itoa(id))
+		}
+	}
+	rest.where = " where id in (" + strings.Join(ids, ", ") + ")"
+	return rest
+}
+
+// unionChecks read two tables in one column.
+func unionChecks(first, second valueColumn) []valueCheck {
+	first, second = withoutDefects(first, second), withoutDefects(second, first)
+	union := fmt.Sprintf("select v from %s%s union all select v from %s%s",
+		tableOf(first.typeName), first.where, tableOf(second.typeName), second.where)
+	mixes := func(a, b string) bool {
+		return first.typeName == a && second.typeName == b || first.typeName == b && second.typeName == a
+	}
+	if mixes("decimal", "double") { // TYPES.md makes that an error
+		return nil
+	}
+	isDecimal := mixes("decimal", "int")
+
+	first, second = inSQLForm(first), inSQLForm(second)
+	want := slices.Concat(first.values, second.values)
+	isDouble := mixes("double", "int") && !slices.ContainsFunc(want, isLargeInt)
+	for i, value := range want {
+		switch {
+		case value.Type == "null", first.typeName == second.typeName:
+		case isDecimal:
+			want[i].Type = "decimal"
+		case isDouble:
+			want[i].Type = "double"
+		default:
+			want[i] = undecoded(value)
+		}
+	}
+	return []valueCheck{{"sql", union, nil, want}}
+}
+
+// undecoded returns a value as a column of the type any has it: in its JSON form, where a large int is a string.
+func undecoded(value typedValue) typedValue {
+	isBare := slices.Contains([]string{"bool", "int", "uint", "double", "json"}, value.Type)
+	if isBare && !isLargeInt(value) {
+		return typedValue{"any", value.Text}
+	}
+	return typedValue{"any", jsonText(value.Text)}
+}
+
+// isLargeInt reports whether a value is an int or a uint that a double might round.
+func isLargeInt(value typedValue) bool {
+	if value.Type != "int" && value.Type != "uint" {
+		return false
+	}
+	_, err := strconv.ParseUint(strings.TrimPrefix(value.Text, "-"), 10, 53)
+	return err != nil
+}
+
+// valuesProcess returns a driver that reads the plan and prints the differences, both as JSON.
+func valuesProcess(program, script string) func(*testing.T, valuesPlan) []string {
+	return func(t *testing.T, plan valuesPlan) (differences []string) {
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, program, script)
+		cmd.Env = append(os.Environ(), "TZ="+plan.Zone, "PYTHONPATH=../python/src", "PYTHONDONTWRITEBYTECODE=1")
+		cmd.Stdin, cmd.Stderr = strings.NewReader(jsonText(plan)), t.Output()
+		output, err := cmd.Output()
+		if err == nil {
+			err = json.Unmarshal(output, &differences)
+		}
+		if err != nil {
+			t.Fatalf("%s: %v", script, err)
+		}
+		return differences
+	}
+}

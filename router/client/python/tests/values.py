@@ -1,0 +1,80 @@
+"""The driver of TestAValueHasOneMeaningInEveryClient in ../../conformance, which has the plan."""
+
+import base64
+import json
+import sys
+from contextlib import suppress
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+
+import lockstep
+
+
+def timestamp(text):
+    layout = "%Y-%m-%dT%H:%M:%S.%fZ" if "." in text else "%Y-%m-%dT%H:%M:%SZ"
+    return datetime.strptime(text, layout).replace(tzinfo=timezone.utc)
+
+
+# These don't use the client's conversions, because they are under test.
+NATIVE = {
+    "null": lambda _: None,
+    "bool": json.loads,
+    "int": int,
+    "uint": int,
+    "double": float,
+    "decimal": Decimal,
+    "string": str,
+    "bytes": base64.b64decode,
+    "date": date.fromisoformat,
+    "timestamp": timestamp,
+    "duration": lambda text: timedelta(microseconds=int(Decimal(text[:-1]) * 10**6)),
+    "json": json.loads,
+    "any": json.loads,
+}
+
+
+def native(sample):
+    return NATIVE[sample["type"]](sample["text"])
+
+
+def param(sample):
+    value = native(sample)
+    if isinstance(value, datetime):
+        with suppress(OverflowError, ValueError):  # the local year may be 0 or 10000
+            return value.astimezone()
+    return value
+
+
+def run(group, check):
+    sql, params = check["sql"], [param(sample) for sample in check.get("params", ())]
+    if check["call"] == "execute":
+        return group.execute([lockstep.Statement(sql, params)]).result[0]
+    if check["call"] == "transaction":
+        return group.transaction(lambda tx: tx.sql(sql, params)).value
+    return group.sql(sql, params)
+
+
+def differences(group, check):
+    sql, wanted = check["sql"], check["want"]
+    try:
+        rows = run(group, check).rows
+    except lockstep.LockstepError as error:
+        yield f"{sql}: {error}"
+        return
+    if len(rows) != len(wanted):
+        yield f"{sql} with {check.get('params')}: {len(rows)} rows, want {len(wanted)}"
+        return
+    for (got,), sample in zip(rows, wanted, strict=True):
+        # Unlike ==, this tells 1 from 1.0 and True, and shows a decimal's scale.
+        if repr(got) != repr(native(sample)):
+            yield f"{sql}: got {got!r}, want {native(sample)!r}"
+
+
+def main():
+    plan = json.load(sys.stdin.buffer)
+    with lockstep.Client(plan["server"]) as client:
+        group = client.group(plan["group"])
+        print(json.dumps([line for check in plan["checks"] for line in differences(group, check)]))
+
+
+main()
