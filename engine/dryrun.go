@@ -32,6 +32,9 @@ type DryRunOptions struct {
 // typed against the view's schema.
 func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 	m, err := v.scratchMachine(o.Judge)
+	if err == nil { // only steps need these
+		err = errors.Join(m.tasks.load(m.store), m.loadFeed())
+	}
 	if err != nil {
 		return nil, fmt.Errorf("prepare a dry run: %w", err)
 	}
@@ -102,7 +105,7 @@ func (d *DryRun) withhold(by asker, c *program.Compiled) {
 	}
 }
 
-// scratchMachine returns a machine on the view's snapshot, with what steps need. It has no batch, so it
+// scratchMachine returns a machine on the view's snapshot, with what SQL needs. It has no batch, so it
 // can't write. Open would also read the outcomes and compile the schema.
 func (v *View) scratchMachine(judge *access.Judge) (*Machine, error) {
 	m := &Machine{store: &asyncStore{Store: readOnlyStore{v.reader}}, compiled: v.compiled}
@@ -114,7 +117,7 @@ func (v *View) scratchMachine(judge *access.Judge) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(m.decodeState(raw), m.tasks.load(m.store), m.loadFeed(), m.parts.load(m.store))
+	err = errors.Join(m.decodeState(raw), m.parts.load(m.store))
 	if m.access.judge = judge; judge == nil && err == nil {
 		err = m.access.load(m.store)
 		m.access.prepareJudge(m.compiled, m.compiled.Env().Plain())

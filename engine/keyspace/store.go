@@ -82,12 +82,17 @@ const MaxCounter = 1 << 62
 // Arena allocates memory that is used until the next commit, in few large chunks.
 type Arena struct{ chunk []byte }
 
-const arenaChunk = 256 << 10
+// Chunks double between these sizes, because a dry run or a function needs only a few bytes.
+const (
+	firstArenaChunk = 1 << 10
+	arenaChunk      = 256 << 10
+)
 
 // grow returns an empty slice with room for n bytes.
 func (a *Arena) grow(n int) []byte {
 	if cap(a.chunk)-len(a.chunk) < n {
-		a.chunk = make([]byte, 0, max(arenaChunk, n))
+		doubled := min(2*cap(a.chunk), arenaChunk)
+		a.chunk = make([]byte, 0, max(firstArenaChunk, doubled, n))
 	}
 	return a.chunk[len(a.chunk) : len(a.chunk) : len(a.chunk)+n]
 }

@@ -79,7 +79,8 @@ func (w *workingSet) Keep(row []byte) []byte {
 		return append([]byte(nil), row...)
 	}
 	if cap(w.encoded)-len(w.encoded) < len(row) {
-		w.encoded = make([]byte, 0, encodedChunk)
+		// Chunks double, because a scratch state reads only a few rows.
+		w.encoded = make([]byte, 0, min(2*cap(w.encoded)+4*len(row), encodedChunk))
 	}
 	w.encoded = append(w.encoded, row...)
 	return w.encoded[len(w.encoded)-len(row):]
