@@ -70,6 +70,9 @@ func (c *conn) adapt(s *statement) (string, error) {
 				a.decimalResults(columns)
 				for i, column := range columns {
 					s.kinds[i] = cmp.Or(column.resultKind(), s.kinds[i])
+					if column.only(fromString) {
+						a.plainTexts = append(a.plainTexts, i)
+					}
 				}
 			}
 			a.refuseRoundedLiterals()

@@ -36,6 +36,7 @@ type adaptation struct {
 	detours, listDetours bool
 	givenJSON            givenJSON
 	results              []*conversion // for the doubles in each column with decimals; may be empty
+	plainTexts           []int         // the columns of the result whose text is never a timestamp or a uint, however it looks
 
 	warnings []string
 }

@@ -273,7 +273,8 @@ func (c *conn) addDecimals() error {
 }
 
 func isInternal(function string) bool {
-	return function == convertFunction || function == unpackFunction || function == zonedFunction || function == nowFunction || strings.HasPrefix(function, exactPrefix)
+	own := []string{convertFunction, unpackFunction, zonedFunction, nowFunction, unpaddedFunction}
+	return slices.Contains(own, function) || strings.HasPrefix(function, exactPrefix)
 }
 
 func (r *run) decimalArgument(arg sqlite3.Value) (value.Value, error) {

@@ -43,8 +43,8 @@ type evaluation struct {
 	// These belong to the present statement.
 	*write
 	args     *arguments
-	result   []Column // of its last query for RETURNING
-	seen     []uint   // as in Rows, for all of them
+	result   []Column  // of its last query for RETURNING
+	seen     []kindSet // as in Rows, for all of them
 	warnings []string
 	usage    *StatementUsage // a forecast shares it
 	numbered bool            // one of its rows gets a number from a sequence

@@ -274,6 +274,7 @@ func (a *analysis) binary(e *ast.BinaryExpr, in *scope) form {
 	}
 	switch x, y := a.expr(e.X, in), a.expr(e.Y, in); e.Op {
 	case ast.OpConcat:
+		a.unpad(operand{form: x, node: e.X}, operand{form: y, node: e.Y})
 		return x.or(y).asText()
 	case ast.OpPtr, ast.OpPtr2:
 		a.givenJSON.note(e.X, x)
@@ -305,6 +306,7 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 	if f.has(fromDecimal) {
 		a.castDecimal(o, typ)
 	} else if f.has(fromUint) && textType.MatchString(typ) { // a cast keeps the collation
+		a.unpad(o)
 		a.wrap(o, " (", ") || '' ", true)
 	}
 	name, _, _ := strings.Cut(typ, " ")

@@ -107,6 +107,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	}
 	switch {
 	case slices.Contains(textFunctions, name):
+		a.unpad(args...)
 		return union(args).asText()
 	case name == "avg" && union(first).has(fromTimestamp): // SQLite's users expect the average year
 		a.warnOfYears(args[0])

@@ -42,6 +42,7 @@ func (c *conn) addFunctions() error {
 		db.CreateFunction(nowFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.agreedTime),
 		db.CreateFunction(unpackFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpack),
 		db.CreateFunction(zonedFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.zonedCall),
+		db.CreateFunction(unpaddedFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpadded),
 		db.CreateFunction("random", 0, sqlite3.INNOCUOUS, c.random),
 		db.CreateFunction("randomblob", 1, sqlite3.INNOCUOUS, c.randomBlob),
 		db.CreateFunction("json_patch", 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS|sqlite3.RESULT_SUBTYPE, c.jsonPatch),

@@ -3,8 +3,8 @@ package sql
 import (
 	"cmp"
 	"errors"
-	"math/bits"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +28,7 @@ type Rows struct {
 	run    run
 	names  []string
 	values []value.Value
-	seen   []uint // by column: a bit for each lang.Kind among its values
+	seen   []kindSet // by column
 	done   bool
 	misfit string // why a value of the present row doesn't fit its target
 
@@ -70,7 +70,7 @@ func (r *Rows) start(request *Request) error {
 	if d := r.run.derived; d != nil && d.into != nil && len(d.into) != len(r.names) {
 		return invalid("the SELECT has %d values for %d columns", len(r.names), len(d.into))
 	}
-	r.values, r.seen = make([]value.Value, len(r.names)), make([]uint, len(r.names))
+	r.values, r.seen = make([]value.Value, len(r.names)), make([]kindSet, len(r.names))
 	r.request, r.run.args = request, args
 	for i, v := range args {
 		if err := bind(s.Stmt, i+1, v); err != nil {
@@ -105,7 +105,7 @@ func (r *Rows) step() error {
 	if r.run.explain {
 		plan := virtualIndex.ReplaceAllString(s.ColumnText(3), "READ $1 ")
 		r.values = []value.Value{value.OfInt(s.ColumnInt64(0)), value.OfInt(s.ColumnInt64(1)), value.OfString(plan)}
-		r.seen = []uint{1 << lang.KInt, 1 << lang.KInt, 1 << lang.KString}
+		r.seen = []kindSet{1 << lang.KInt, 1 << lang.KInt, 1 << lang.KString}
 		return nil
 	}
 	if d := r.run.derived; d != nil && d.into != nil {
@@ -119,7 +119,7 @@ func (r *Rows) step() error {
 			r.values[i] = value.Value{}
 			continue
 		}
-		if kind == lang.KNull && stored == lang.KString {
+		if kind == lang.KNull && stored == lang.KString && !slices.Contains(s.plainTexts, i) {
 			kind = s.kindOfText(v.RawText())
 		}
 		var ok bool
@@ -136,7 +136,7 @@ func (r *Rows) step() error {
 				return failed("the column %s is infinite, which JSON can't express", r.names[i])
 			}
 		}
-		r.seen[i] |= 1 << kind
+		r.seen[i].add(kind, r.values[i])
 		if size += memoryOf(r.values[i]); size > maxRowBytes {
 			return overLimit("a row is larger than %d MiB: select fewer or shorter columns", maxRowBytes>>20)
 		}
@@ -174,11 +174,9 @@ func (r *Rows) Columns() []Column {
 			kind = r.run.statement.kinds[i]
 		}
 		switch seen := r.seen[i]; {
-		case seen == 0 || seen == 1<<kind:
-		case r.done && bits.OnesCount(seen) == 1:
-			kind = lang.Kind(bits.TrailingZeros(seen))
-		case r.done && seen == 1<<lang.KInt|1<<lang.KDouble:
-			kind = lang.KDouble
+		case seen.hasOnly(kind):
+		case r.done:
+			kind = seen.common()
 		default:
 			kind = lang.KNull
 		}

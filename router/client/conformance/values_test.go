@@ -21,9 +21,8 @@ import (
 )
 
 var (
-	valueSeed    = flag.Uint64("values.seed", 1, "the seed of TestAValueHasOneMeaningInEveryClient")
-	valueDraws   = flag.Int("values.draws", 8, "values of each type that it draws besides the extremes")
-	valueDefects = flag.Bool("values.defects", false, "also check the values that withoutDefects leaves out")
+	valueSeed  = flag.Uint64("values.seed", 1, "the seed of TestAValueHasOneMeaningInEveryClient")
+	valueDraws = flag.Int("values.draws", 8, "values of each type that it draws besides the extremes")
 )
 
 // Besides UTC, these are far on both sides of it. They have daylight saving time, and offsets with minutes.
@@ -158,15 +157,15 @@ func expressionChecks(column valueColumn) []valueCheck {
 	subquery := fmt.Sprintf("select (select b.v from %[1]s b where b.id = a.id) as v from %[1]s a order by id", table)
 	checks := []valueCheck{{"sql", subquery, nil, column.values}}
 
-	column = inSQLForm(withoutDefects(column, column))
+	column = inSQLForm(column)
 	for _, statement := range []string{
-		"select coalesce(null, v) as v from %s%s order by id",
-		"select case when id >= 0 then v end as v from %s%s order by id",
-		"select max(v) as v from %s%s group by id order by id",
+		"select coalesce(null, v) as v from %s order by id",
+		"select case when id >= 0 then v end as v from %s order by id",
+		"select max(v) as v from %s group by id order by id",
 	} {
-		checks = append(checks, valueCheck{"sql", fmt.Sprintf(statement, table, column.where), nil, column.values})
+		checks = append(checks, valueCheck{"sql", fmt.Sprintf(statement, table), nil, column.values})
 	}
-	returning := fmt.Sprintf("update %s set v = v%s returning coalesce(v, v) as v", table, column.where)
+	returning := fmt.Sprintf("update %s set v = v returning coalesce(v, v) as v", table)
 	return append(checks, valueCheck{"execute", returning, nil, column.values})
 }
 
@@ -200,33 +199,16 @@ func inSQLForm(column valueColumn) valueColumn {
 	return converted
 }
 
-// withoutDefects leaves out the values that a node is known to answer wrongly in an expression, or
-// in a union with the other column. Remove a case when its defect is repaired.
-func withoutDefects(column, other valueColumn) valueColumn {
-	var isAffected func(typedValue) bool
-	switch {
-	case *valueDefects:
-		return column
-	case column.typeName == "uint" && other.typeName == "uint":
-		// Those below 2^63 count as ints. With larger ones the column's type is any, so clients return strings.
-		isAffected = func(value typedValue) bool {
-			_, err := strconv.ParseInt(value.Text, 10, 64)
-			return err == nil
-		}
-	case inSQLForm(column).typeName == "int" && other.typeName == "double":
-		// The column's type is double, but a large int is a string. Go rounds it, and the other clients fail.
-		isAffected = isLargeInt
-	case column.typeName == "string" && other.typeName == "timestamp":
-		// Text with nine fractional digits is taken for a timestamp, and loses its zeros.
-		isAffected = func(value typedValue) bool { return strings.HasSuffix(value.Text, ".000000000Z") }
-	default:
+// withoutStoredTimes leaves out the strings that TYPES.md takes for timestamps in a union with those.
+func withoutStoredTimes(column, other valueColumn) valueColumn {
+	if column.typeName != "string" || other.typeName != "timestamp" {
 		return column
 	}
 	rest := valueColumn{typeName: column.typeName}
 	var ids []string
-	for id, value := range inSQLForm(column).values {
-		if !isAffected(value) {
-			rest.values = append(rest.values, column.values[id])
+	for id, value := range column.values {
+		if !strings.HasSuffix(value.Text, ".000000000Z") {
+			rest.values = append(rest.values, value)
 			ids = append(ids, strconv.Itoa(id))
 		}
 	}
@@ -236,7 +218,7 @@ func withoutDefects(column, other valueColumn) valueColumn {
 
 // unionChecks read two tables in one column.
 func unionChecks(first, second valueColumn) []valueCheck {
-	first, second = withoutDefects(first, second), withoutDefects(second, first)
+	first, second = withoutStoredTimes(first, second), withoutStoredTimes(second, first)
 	union := fmt.Sprintf("select v from %s%s union all select v from %s%s",
 		tableOf(first.typeName), first.where, tableOf(second.typeName), second.where)
 	mixes := func(a, b string) bool {
@@ -250,6 +232,7 @@ func unionChecks(first, second valueColumn) []valueCheck {
 	first, second = inSQLForm(first), inSQLForm(second)
 	want := slices.Concat(first.values, second.values)
 	isDouble := mixes("double", "int") && !slices.ContainsFunc(want, isLargeInt)
+	isUint := mixes("int", "uint") && !slices.ContainsFunc(want, func(v typedValue) bool { return strings.HasPrefix(v.Text, "-") })
 	for i, value := range want {
 		switch {
 		case value.Type == "null", first.typeName == second.typeName:
@@ -257,6 +240,8 @@ func unionChecks(first, second valueColumn) []valueCheck {
 			want[i].Type = "decimal"
 		case isDouble:
 			want[i].Type = "double"
+		case isUint:
+			want[i].Type = "uint"
 		default:
 			want[i] = undecoded(value)
 		}
