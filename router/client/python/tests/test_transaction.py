@@ -146,3 +146,48 @@ class AsyncTransaction(Async, Transaction):
         for work, reason in (overlapping, "from outside"), (impatient, "cancelled"):
             self.assertIn(reason, str(self.failure(RuntimeError, asyncio.run, main(work))))
         self.assertEqual(self.balance(), 0)
+
+    def test_a_function_that_forgets_to_await_a_statement_commits_nothing(self):
+        add = "update accounts set balance = balance + 1 where id = ?"
+        tasks = []
+
+        async def twice(tx):
+            await tx.sql(add, [self.key])
+            await tx.sql(add, [self.key])
+
+        async def not_begun(tx):
+            tasks.append(asyncio.create_task(twice(tx)))
+
+        async def running(tx):
+            await not_begun(tx)
+            await asyncio.sleep(0)
+
+        async def in_a_task_of_a_task(tx):
+            tasks.append(asyncio.create_task(asyncio.wait_for(twice(tx), PATIENCE)))
+
+        async def never_run(tx):
+            tx.sql(add, [self.key])
+
+        async def in_a_block(tx):
+            with tx.nested():
+                await running(tx)
+            await tx.sql("select 1")
+            await asyncio.wait(tasks)
+
+        async def main(mistake):
+            async def work(tx):
+                await tx.sql(add, [self.key])
+                await mistake(tx)
+
+            async with AsyncClient(cluster.servers()) as client:
+                try:
+                    await client.group("main").transaction(work)
+                finally:
+                    await asyncio.gather(*tasks, return_exceptions=True)
+                    tasks.clear()
+
+        for mistake in not_begun, running, in_a_task_of_a_task, never_run, in_a_block:
+            with self.subTest(mistake.__name__):
+                error = self.failure(RuntimeError, asyncio.run, main(mistake))
+                self.assertIn("await every statement", str(error))
+                self.assertEqual(self.balance(), 0)

@@ -15,7 +15,7 @@ const longestRerunPause = 500;
 /** The time that must be left after another attempt. A commit that the deadline cuts off has no known outcome. */
 const rerunRoom = 300;
 
-/** The statements of one call of a transaction function. They run in the order of their calls. */
+/** The statements of one call of a transaction function. They run in the order of their calls. Await each of them. */
 export interface Tx {
   /** The transaction's id, which all calls of the function share. */
   readonly id: string;
@@ -78,6 +78,11 @@ class Sender {
     return this.channel.json(call, this.options);
   }
 
+  /** Lets the program's work that is ready run first. */
+  afterTurn(): Promise<void> {
+    return new Promise((done) => this.channel.cluster.wire.afterTurn(done));
+  }
+
   #call(route: string, members: object, statements: readonly string[]) {
     const head = stringify({ id: this.id, ...members }).slice(0, -1);
     const body = `${head},"statements":[${statements.join()}]}`;
@@ -89,7 +94,7 @@ class Sender {
 class Part implements Tx {
   readonly #attempt: Attempt;
   readonly #parent: Part | undefined;
-  #isUndone = false;
+  #state: "running" | "returned" | "undone" = "running";
 
   constructor(attempt: Attempt, parent?: Part) {
     this.#attempt = attempt;
@@ -106,19 +111,30 @@ class Part implements Tx {
 
   async execute<T>(statements: readonly Statement[], form: RowForm = {}): Promise<StatementResult<T>[]> {
     check(form, ["arrays"]);
-    if (this.#isWithin((part) => part.#isUndone)) {
-      throw new TypeError("the nested part was rolled back: await its statements before its function ends");
+    if (this.#isWithin((part) => part.#state === "undone")) {
+      throw new TypeError("the nested part was rolled back: await every statement before its function ends");
     }
-    return this.#attempt.execute<T>(this, statements, form);
+    try {
+      return await this.#attempt.execute<T>(this, statements, form);
+    } finally {
+      if (this.#isWithin((part) => part.#state === "returned")) this.#attempt.hasUnawaited = true;
+    }
+  }
+
+  /** Calls the function that this part belongs to. */
+  async run<T>(work: (part: Tx) => T | Promise<T>): Promise<T> {
+    const value = await complete(work(this));
+    this.#state = "returned";
+    return value;
   }
 
   async nested<T>(work: (part: Tx) => T | Promise<T>): Promise<T> {
     const part = new Part(this.#attempt, this);
     this.#attempt.openParts++;
     try {
-      return await work(part);
+      return await part.run(work);
     } catch (error) {
-      part.#isUndone = true;
+      part.#state = "undone";
       await this.#attempt.undo((by) => by.#isWithin((outer) => outer === part));
       throw error;
     } finally {
@@ -142,6 +158,8 @@ interface Effect {
 class Attempt {
   /** The nested parts whose functions are running. */
   openParts = 0;
+  /** A statement has outlasted its function, so others may be missing. */
+  hasUnawaited = false;
   readonly name = newId();
   /** The outcome that the id has already. */
   recorded: Outcome | undefined;
@@ -200,13 +218,20 @@ class Attempt {
     }).catch(() => {});
   }
 
-  /** Refuses further statements, and waits for those that the function hasn't awaited. */
+  /** Refuses further statements, and waits for those that are under way. They prevent the commit. */
   async end(mayCommit: boolean): Promise<void> {
     this.#ended = true;
     if (mayCommit && this.openParts > 0) {
       this.broken ??= { error: new TypeError("a nested part is still running: await it before the function returns") };
     }
     await this.#queue;
+    if (!mayCommit) return;
+    // An async callback that nobody awaits may be about to send a statement.
+    await this.#sender.afterTurn();
+    if (this.hasUnawaited) {
+      const advice = "await every statement, and use for…of or Promise.all instead of forEach";
+      this.broken ??= { error: new TypeError(`a function returned before its statements had finished: ${advice}`) };
+    }
   }
 
   commit(): Promise<Outcome> {
@@ -214,7 +239,7 @@ class Attempt {
   }
 
   #inTurn<T>(work: () => T | Promise<T>): Promise<T> {
-    if (this.#ended) throw new TypeError("the transaction has ended: await its statements before its function returns");
+    if (this.#ended) throw new TypeError("the transaction has ended: await every statement in its function");
     const done = this.#queue.then(() => {
       if (this.broken) throw this.broken.error;
       return work();
@@ -289,7 +314,7 @@ class Attempts<T> {
     this.count++;
     this.mayRerun = false;
     const attempt = new Attempt(this.sender);
-    const [called] = await Promise.allSettled([(async () => complete(this.work(new Part(attempt))))()]);
+    const [called] = await Promise.allSettled([new Part(attempt).run(this.work)]);
     await attempt.end(called.status === "fulfilled");
     if (attempt.recorded) return this.#finish(attempt.recorded);
     if (attempt.broken) {

@@ -7,12 +7,14 @@ what the function has seen. After a difference, the function runs again.
 from __future__ import annotations
 
 import asyncio
+import inspect
 import random
 import time
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 from ._answers import Outcome, outcome_of
@@ -31,6 +33,8 @@ _SHORTEST_ATTEMPT = 0.001
 _MOST_DOUBLINGS = 16
 # The time that must be left after another attempt. A commit that is cut off has no known outcome.
 _RERUN_ROOM = 0.3
+# A task needs a turn of the event loop to begin, and one more for each gather or wait_for in it.
+_LAST_TURNS = 4
 
 _DIFFERENCE = "results_changed"
 _REFUSALS = ("invalid", "malformed", "forbidden", "unknown_table", "too_large")
@@ -110,8 +114,17 @@ class _Effect:
     writes: bool = False
 
 
+class _Noted(partial[Any]):
+    """Notes statements, even those that never begin. A partial still is a coroutine function."""
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        call = super().__call__(*args, **kwargs)
+        self.args[0]._calls.append(call)
+        return call
+
+
 class AsyncTx:
-    """The statements of one call of a transaction function. They run one after the other."""
+    """The statements of one call of a transaction function. Await each. They run in turn."""
 
     id: str
     """The transaction's id, which all calls of the function share."""
@@ -124,6 +137,7 @@ class AsyncTx:
         self._statements: list[bytes] = []
         self._effects: list[_Effect] = []  # one for each of them
         self._open_parts: list[_Part] = []
+        self._finished_parts: set[_Part] = set()
         self._failed_parts: list[_Part] = []  # their rollbacks wait for a turn
         self._ticket: str | None = None
         self._answered = 0  # the statements that the ticket has; rollbacks may follow
@@ -132,6 +146,10 @@ class AsyncTx:
         self._ended = False
         self._monitor = sender.core.runtime.monitor()
         self._waiting: list[object] = []  # the first has its turn
+        self._calls: list[Coroutine[Any, Any, Any]] = []
+        self._has_unawaited = False  # a statement has outlasted its function or its block
+        vars(self)["sql"] = _Noted(type(self).sql, self)
+        vars(self)["execute"] = _Noted(type(self).execute, self)
 
     async def sql(self, sql: str, params: Params | None = None) -> StatementResult:
         """Run an INSERT, UPDATE, DELETE or SELECT. If it fails, it has no effect."""
@@ -141,7 +159,8 @@ class AsyncTx:
         """Run several statements in one round trip. If one fails, none has an effect."""
         added = [encode(one) for one in transaction_of(statements)["statements"]]
         if self._ended:
-            raise RuntimeError("the transaction has ended: await its statements in its function")
+            self._has_unawaited = True
+            raise RuntimeError("the transaction has ended: await every statement in its function")
         turn = object()
         with self._monitor:
             self._waiting.append(turn)
@@ -151,12 +170,14 @@ class AsyncTx:
             if self._broken:
                 raise self._broken
             if any(part.is_undone for part in _parts.get()):
-                raise RuntimeError("the nested block was rolled back: await its statements in it")
+                raise RuntimeError("the nested block was rolled back: await every statement in it")
             return await self._evaluate(added) if added else []
         except asyncio.CancelledError:
             self._broken = self._broken or RuntimeError("a statement was cancelled")
             raise
         finally:
+            if self._ended or self._finished_parts.intersection(_parts.get()):
+                self._has_unawaited = True
             with self._monitor:
                 self._waiting.remove(turn)
 
@@ -172,6 +193,8 @@ class AsyncTx:
             part.is_undone = True
             self._failed_parts.append(part)
             raise
+        else:
+            self._finished_parts.add(part)
         finally:
             self._open_parts.remove(part)
             _parts.reset(outer)
@@ -229,6 +252,21 @@ class AsyncTx:
         await self._monitor.until(lambda: not self._waiting)
         self._undo_failed_parts()
 
+    async def _check_awaited(self) -> None:
+        """Prevent the commit after `_end` if some of the function's statements may be missing."""
+        if not self._sender.core.runtime.blocking:
+            for _ in range(_LAST_TURNS):
+                await asyncio.sleep(0)
+        for call in self._calls:
+            if inspect.getcoroutinestate(call) == inspect.CORO_CREATED:
+                call.close()
+                self._has_unawaited = True
+        if self._has_unawaited and not self._broken:
+            self._broken = RuntimeError(
+                "the function or a nested block ended before its statements had finished: "
+                "await every statement, and every task or thread that runs one"
+            )
+
     async def _commit(self) -> Outcome[Any]:
         members = {"ticket": self._ticket, "attempt": self._name}
         return await self._sender.end(members, self._statements)
@@ -262,6 +300,7 @@ class _Attempts(Generic[T]):
         if tx._open_parts and not tx._broken:
             tx._broken = RuntimeError("a nested block is still running: await it in the function")
         await tx._end()
+        await tx._check_awaited()
         if tx._recorded:
             return self._finish(tx._recorded)
         if tx._broken:  # it counts even if the function has caught it

@@ -54,14 +54,40 @@ export default {
     let leaked;
     await shop.transaction((tx) => {
       leaked = tx;
-      const params = ["unawaited"];
-      tx.sql("insert into counters (id, n) values (?, 1)", params);
-      tx.sql("update counters set n = n * 5 where id = ?", params);
+      const params = ["queued"];
+      const inserted = tx.sql("insert into counters (id, n) values (?, 1)", params);
+      const updated = tx.sql("update counters set n = n * 5 where id = ?", params);
       params[0] = "another";
+      return [inserted, updated];
     });
-    assert.equal(await counted(shop, "unawaited"), 5);
+    assert.equal(await counted(shop, "queued"), 5);
     await assert.rejects(leaked.sql("select 1"), /has ended/);
     assert.equal((await shop.transaction((tx) => tx.sql("select 1"))).outcome, undefined);
+  },
+
+  async "a function that forgets to await a statement commits nothing"(_, { shop }) {
+    const twice = async (tx) => {
+      await tx.execute([create("forgotten 2")]);
+      await tx.execute([create("forgotten 3")]);
+    };
+    const afterOtherPromises = async (tx) => {
+      for (let i = 0; i < 100; i++) await null;
+      await twice(tx);
+    };
+    const mistakes = {
+      running: (tx) => void twice(tx).catch(() => {}),
+      queued: (tx) => void [tx.sql("select 1"), tx.sql("select 2")],
+      failing: (tx) => void tx.execute([create("forgotten 1")]).catch(() => {}),
+      "about to begin": (tx) => void afterOtherPromises(tx).catch(() => {}),
+      "in a part": (tx) => tx.nested((part) => void twice(part).catch(() => {})).then(() => tx.sql("select 1")),
+    };
+    for (const [name, mistake] of Object.entries(mistakes)) {
+      const work = (tx) => tx.execute([create("forgotten 1")]).then(() => mistake(tx));
+      await assert.rejects(shop.transaction(work), { name: "TypeError", message: /await every statement/ }, name);
+      assert.deepEqual((await shop.sql("select id from counters where id like 'forgotten%'")).rows, [], name);
+    }
+    await shop.transaction((tx) => tx.nested((part) => [twice(part)]));
+    assert.equal(await counted(shop, "forgotten 3"), 0);
   },
 
   async "a nested part is undone whole, and takes no other write with it"(_, { shop }) {
