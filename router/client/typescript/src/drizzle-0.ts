@@ -1,9 +1,10 @@
 // What only Drizzle 0.45 needs. Its types hide the members that a driver must change.
-import { Column, type DrizzleConfig, is, SQL, type SQLChunk, StringChunk } from "drizzle-orm";
+import { Column, type DrizzleConfig, is, SQL, type SQLChunk, StringChunk, sql } from "drizzle-orm";
 import { drizzle as proxy, SQLiteProxyTransaction } from "drizzle-orm/sqlite-proxy";
 import type { Connection, Query, Work } from "./drizzle-connection.js";
 import { nested, type Result, rowsOf, unnested } from "./drizzle-values.js";
 import { warn } from "./handlers.js";
+import { parse } from "./json.js";
 import type { WriteOptions } from "./options.js";
 import type { Tx } from "./transaction.js";
 
@@ -18,7 +19,13 @@ interface Session {
 }
 
 interface Dialect {
-  buildRelationalQuery(options: { nestedQueryRelation?: unknown }): { sql: SQL; selection: { field: unknown }[] };
+  buildRelationalQuery(options: { nestedQueryRelation?: unknown }): { sql: SQL; selection: Selected[] };
+}
+
+interface Selected {
+  field: unknown;
+  /** It is a relation. */
+  isJson: boolean;
 }
 
 export function databaseOfVersion0(connection: Connection, config: Config): unknown {
@@ -89,15 +96,22 @@ function keepNestedValues(dialect: Dialect): void {
     const cells = cellsOf(query.sql);
     if (!cells) throw new Error("lockstep: the driver can't read the nested rows of this version of Drizzle");
     for (const [i, item] of query.selection.entries()) {
-      const column = item.field;
-      if (!is(column, Column) || safeInJson.test(column.getSQLType())) continue;
-      cells[2 * i] = nested(cells[2 * i]); // commas are between them
-      const mapFromDriverValue = (text: string) => column.mapFromDriverValue(unnested(text));
-      item.field = { sql: { decoder: { mapFromDriverValue } } };
+      const { field } = item;
+      const at = 2 * i; // commas are between them
+      if (is(field, Column) && !safeInJson.test(field.getSQLType())) {
+        cells[at] = nested(cells[at]);
+        item.field = decodedBy((text) => field.mapFromDriverValue(unnested(text)));
+      } else if (is(field, SQL.Aliased) && !item.isJson) {
+        // Unlike nested, this evaluates an extra once, and leaves the result of a JSON function a document.
+        cells[at] = sql`'' || json_quote(${cells[at]})`;
+        item.field = decodedBy(parse); // Drizzle has dropped the extra's own decoder
+      }
     }
     return query;
   };
 }
+
+const decodedBy = (mapFromDriverValue: (text: string) => unknown) => ({ sql: { decoder: { mapFromDriverValue } } });
 
 /** Finds the arguments of the first json_array in a query. That is its nested row. */
 function cellsOf(query: SQLChunk): SQLChunk[] | undefined {

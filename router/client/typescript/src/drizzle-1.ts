@@ -1,4 +1,5 @@
 // What only Drizzle 1 needs. It compiles against the types of 0.45, so it declares the few that it uses.
+import { type SQL, type SQLChunk, sql } from "drizzle-orm";
 import { drizzle as proxy, SQLiteProxyTransaction, SqliteRemoteDatabase } from "drizzle-orm/sqlite-proxy";
 import type { Connection, Query, Work } from "./drizzle-connection.js";
 import { nested, type Result, rowsOf, unnested } from "./drizzle-values.js";
@@ -6,19 +7,30 @@ import type { WriteOptions } from "./options.js";
 import type { Tx } from "./transaction.js";
 
 interface Session {
-  dialect: { codecs: Codecs };
+  dialect: Dialect;
   relations: unknown;
 }
 
-interface Codecs {
-  codecsOf(column: Column, type?: string): { normalize?: unknown };
+interface Dialect {
+  /** Appends the SELECT of one level of a relational query to chunks. */
+  collectRelationalQuery(level: Level, chunks: SQLChunk[]): Selected[];
 }
 
-interface Column {
-  columnType: string;
-  codec?: string;
+interface Level {
+  nested?: boolean;
+  queryConfig?: true | { limit?: unknown; offset?: unknown };
+}
+
+interface Selected {
+  key: string;
+  fieldType: string;
+  field: Decoder & { decoder?: Decoder; sql?: { decoder: Decoder } };
+  subqueryDecoder?: Decoder;
+  codec?: (value: unknown) => unknown;
+}
+
+interface Decoder {
   mapFromJsonValue?: unknown;
-  jsonSelectIdentifier?: unknown;
 }
 
 interface Wanted {
@@ -39,7 +51,7 @@ export function databaseOfVersion1(connection: Connection, config: { codecs?: ob
   };
   const { session } = (proxy as unknown as Open)(executors, { ...config, codecs: { ...codecs(), ...config.codecs } });
   const { dialect, relations } = session;
-  includeCustomTypes(dialect.codecs);
+  keepNestedValues(dialect);
   const databaseOf = (tx: Tx): unknown => {
     const own = Object.assign(Object.create(session), { client: executorsOf(connection, tx) });
     const db = new (SQLiteProxyTransaction as Class)("async", dialect, own, relations, 0, forbidJsonb);
@@ -85,20 +97,39 @@ const decoders: Record<string, (value: unknown) => unknown> = {
 function codecs(): object {
   const entries = Object.entries(decoders).map(([type, normalize]) => [
     type,
-    { normalize, castInJson: nested, normalizeInJson: (text: string) => normalize(unnested(text)) },
+    { normalize, normalizeInJson: normalize },
   ]);
   return Object.fromEntries(entries);
 }
 
-/** A custom type keeps its values in nested rows too, unless it has its own way there. */
-function includeCustomTypes(all: Codecs): void {
-  const codecsOf = all.codecsOf.bind(all);
-  all.codecsOf = (column, type) => {
-    const found = codecsOf(column, type);
-    if (column.mapFromJsonValue || column.jsonSelectIdentifier) {
-      return { ...found, castInJson: undefined, normalizeInJson: found.normalize };
-    }
-    const hasNone = column.columnType === "SQLiteCustomColumn" && !(type ?? column.codec);
-    return hasNone ? codecsOf(column, "integer") : found; // that changes no value
+/** Encodes nested rows in a SELECT around Drizzle's own. Inside of that, ORDER BY would find the encoded values. */
+function keepNestedValues(dialect: Dialect): void {
+  const collect = dialect.collectRelationalQuery.bind(dialect);
+  dialect.collectRelationalQuery = (level, chunks) => {
+    if (!level.nested) return collect(level, chunks);
+    const config = level.queryConfig === true ? {} : level.queryConfig;
+    // Without an OFFSET, SQLite merges both SELECTs, and evaluates an extra each time that nested names it.
+    const queryConfig = { ...config, limit: config?.limit ?? sql`-1`, offset: config?.offset ?? sql`0` };
+    const rows: SQLChunk[] = [];
+    const selection = collect({ ...level, queryConfig }, rows);
+    chunks.push(sql`select ${sql.join(selection.map(encoded), sql`, `)} from (${sql.join(rows)})`);
+    return selection.map(withDecoding);
   };
+}
+
+/** Relations are JSON already, and a custom type may have its own way to read that. */
+function staysJson({ fieldType, field, subqueryDecoder }: Selected): boolean {
+  const decoder = subqueryDecoder ?? field.decoder ?? field.sql?.decoder ?? field;
+  return fieldType === "Nested" || Boolean(decoder.mapFromJsonValue);
+}
+
+function encoded(item: Selected): SQL {
+  const name = sql.identifier(item.key);
+  return sql`${staysJson(item) ? name : nested(name)} as ${name}`;
+}
+
+function withDecoding(item: Selected): Selected {
+  if (staysJson(item)) return item;
+  const { codec = (value) => value } = item;
+  return { ...item, codec: (text) => codec(unnested(text as string)) };
 }

@@ -44,7 +44,7 @@ export function rowsOf({ columns, rows, warnings }: Result): unknown[][] {
 
 /**
  * Nested rows travel as JSON, which has no bytes, and in which Drizzle rounds long numbers. So those become their
- * literals. Short numbers stay, because Drizzle 1 may sort by the result.
+ * literals. Short numbers stay.
  */
 export function nested(cell: SQLChunk): SQL {
   const needsLiteral = sql`typeof(${cell}) = 'blob' or length(${cell}) > 15`;

@@ -79,5 +79,69 @@ equal(seen?.things.map((thing) => thing.id), [1]);
 equal(await db.query.shelves.findFirst({ where: shelfWith(3), with: { things: { with: { shelf: true } } } }), seen);
 equal((await db.delete(things)).changes, 2);
 
+// A forgotten await commits nothing, and neither does a rollback among nested transactions that overlap.
+type Tx = Parameters<Parameters<typeof db.transaction>[0]>[0];
+const add = (tx: Tx, id: number) => tx.insert(things).values({ id, shelf_id: 1 });
+const forgetful = async (tx: Tx) => {
+  await add(tx, 1);
+  [2, 4].forEach(async (id) => {
+    try {
+      await add(tx, id);
+      await add(tx, id + 1);
+    } catch {}
+  });
+};
+const part = (tx: Tx, id: number) =>
+  tx.transaction(async (inner) => {
+    await add(inner, id);
+    await add(inner, id + 1);
+    if (id === 1) inner.rollback();
+  });
+const mistakes: [(tx: Tx) => Promise<unknown>, RegExp][] = [
+  [forgetful, /await every statement/],
+  [(tx) => tx.transaction(forgetful).then(() => add(tx, 6)), /await every statement/],
+  [(tx) => Promise.all([part(tx, 1), part(tx, 3)]), /one after the other/],
+  [(tx) => Promise.allSettled([part(tx, 1), part(tx, 3)]), /one after the other/],
+];
+for (const [work, advice] of mistakes) {
+  await rejects(db.transaction(work), advice);
+  equal(await db.$count(things), 0);
+}
+await db.transaction((tx) => Promise.all([part(tx, 3), part(tx, 5)]));
+equal((await db.delete(things)).changes, 4);
+
+// An extra is the same in a nested row and at the top.
+await db.insert(things).values({ id, shelf_id: 1, ratio: 0.1 + 0.2, price: "9.5", name: "a\u0000'b", doc: { id }, flag: true });
+for (const text of ["id", "-id - 1", "7", "ratio", "1e17", "price", "price * 2", "name", "'12'", "'[1]'", "'null'", "doc", "flag", "whole"]) {
+  const config = { columns: {}, extras: { value: sql.raw(text).as("value") } };
+  const top = await db.query.things.findMany(config);
+  equal((await db.query.shelves.findFirst({ where: shelfWith(1), with: { things: config } }))?.things, top, text);
+}
+const large = { extras: { value: sql`id + ${id}`.as("value") } };
+const deep = await db.query.shelves.findFirst({ where: shelfWith(1), with: { things: { with: { shelf: large } } } });
+equal(deep?.things[0]?.shelf?.value, id + 1n);
+await db.delete(things);
+
+// A bare name sorts nested rows by the column's value.
+const ascending = [
+  { id: 3, price: "-2", whole: -(10n ** 18n) },
+  { id: 1, price: "9.5", whole: 9n * 10n ** 16n },
+  { id: 2, price: "10", whole: 10n ** 17n },
+];
+await db.insert(things).values(ascending.map((thing) => ({ ...thing, shelf_id: 1 })));
+for (const name of ["price", "whole"]) {
+  for (const [page, wanted] of [[{}, [3, 1, 2]], [{ limit: 2 }, [3, 1]], [{ limit: 5, offset: 1 }, [1, 2]]] as const) {
+    const shelf = await db.query.shelves.findFirst({ where: shelfWith(1), with: { things: { ...page, orderBy: () => sql.raw(name) } } });
+    equal(shelf?.things.map((thing) => thing.id), wanted, name);
+  }
+}
+
+// An extra is evaluated once, so chance can't give it one type in a test and another in the result.
+const coin = { extras: { side: sql`iif(random() > 0, 'heads', 0)`.as("side") } };
+for (let i = 0; i < 10; i++) {
+  const shelf = await db.query.shelves.findFirst({ where: shelfWith(1), with: { things: coin } });
+  ok(shelf?.things.every(({ side }) => side === "heads" || side === 0));
+}
+
 client.close();
 console.log("ok");

@@ -103,6 +103,15 @@ export default {
     assert.deepEqual(nested, [{ ...owner, things: [{ ...thing, by: owner }] }]);
   },
 
+  async "Drizzle nests the result of a JSON function as a document"(_, { shop }) {
+    const db = drizzle(shop, { schema });
+    const { id } = await db.insert(owners).values({ name: "extra" }).returning().get();
+    await db.insert(things).values({ owner: id, big: values.big });
+    const extras = { pair: sql`json_array('a', big)`.as("pair") };
+    const found = await db.query.owners.findFirst({ where: named("extra"), with: { things: { columns: {}, extras } } });
+    assert.deepEqual(found.things, [{ pair: ["a", values.big] }]);
+  },
+
   async "Drizzle's reads stay out of the log, and see its writes"(t, { client }) {
     const shop = client.group("shop");
     const execute = t.mock.method(shop, "execute");
