@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
@@ -81,85 +82,31 @@ func (u *functionUser) play(script string) {
 	u.Helper()
 	open := map[string]*client.Tx{}
 	for line := range strings.SplitSeq(script, "\n") {
-		name, rest, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		text, want, _ := strings.Cut(rest, " => ")
-		if open[name] == nil {
-			open[name] = u.client.Begin(u.Context(), u.group, "")
-		}
-		got := "ok"
-		if text != "commit" {
-			got = ask(u.Context(), open[name], text)
-		} else if _, err := open[name].Commit(u.Context()); err != nil {
-			got = resultText(nil, err)
-		}
-		if got != want {
+		if got, want, _ := u.playLine(open, line); got != want {
 			u.Errorf("%s: got %s", strings.TrimSpace(line), got)
 		}
 	}
 }
 
-// These are the anomalies that Martin Kleppmann's Hermitage describes (https://github.com/ept/hermitage).
+// playLine runs one line of a script. ifBehind is the answer that the line also allows from a copy that lacks the last commit.
+func (u *functionUser) playLine(open map[string]*client.Tx, line string) (got, want, ifBehind string) {
+	name, rest, _ := strings.Cut(strings.TrimSpace(line), ": ")
+	text, results, _ := strings.Cut(rest, " => ")
+	want, ifBehind, _ = strings.Cut(results, ", or if behind ")
+	if open[name] == nil {
+		open[name] = u.client.Begin(u.Context(), u.group, "")
+	}
+	if text != "commit" {
+		return ask(u.Context(), open[name], text), want, ifBehind
+	}
+	if _, err := open[name].Commit(u.Context()); err != nil {
+		return resultText(nil, err), want, ifBehind
+	}
+	return "ok", want, ifBehind
+}
+
+// interleavings are the cases that Hermitage lacks.
 var interleavings = map[string]string{
-	"G0, write cycles": `1: update t set v = 11 where id = 1 => 1
-		2: update t set v = 12 where id = 1 => 1
-		1: update t set v = 21 where id = 2 => 1
-		1: commit => ok
-		2: update t set v = 22 where id = 2 => 1
-		2: commit => ok
-		3: select v from t => [[12] [22]]`,
-	"G1a, aborted reads": `1: update t set v = 101 where id = 1 => 1
-		2: select v from t => [[10] [20]]
-		2: commit => ok`,
-	"G1b, intermediate reads": `1: update t set v = 101 where id = 1 => 1
-		2: select v from t => [[10] [20]]
-		1: update t set v = 11 where id = 1 => 1
-		1: commit => ok
-		2: select v from t => results_changed`,
-	"G1c, circular information flow": `1: update t set v = 11 where id = 1 => 1
-		2: update t set v = 22 where id = 2 => 1
-		1: select v from t where id = 2 => [[20]]
-		2: select v from t where id = 1 => [[10]]
-		1: commit => ok
-		2: commit => results_changed`,
-	"OTV, an observed transaction vanishes": `1: update t set v = v + 1 => 2
-		2: update t set v = 12 where id = 1 => 1
-		1: commit => ok
-		3: select v from t where id = 1 => [[11]]
-		2: update t set v = 18 where id = 2 => 1
-		3: select v from t where id = 2 => [[21]]
-		2: commit => ok
-		3: select v from t where id = 2 => results_changed`,
-	"PMP, a phantom in a read": `1: select id from t where v = 30 => []
-		2: insert into t values (3, 30) => 1
-		2: commit => ok
-		1: select id from t where v % 3 = 0 => results_changed`,
-	"PMP, a phantom in a write": `1: update t set v = v + 10 => 2
-		2: delete from t where v = 20 returning id => [[2]]
-		1: commit => ok
-		2: commit => results_changed`,
-	"P4, lost update": `1: select v from t where id = 1 => [[10]]
-		2: select v from t where id = 1 => [[10]]
-		1: update t set v = 11 where id = 1 => 1
-		2: update t set v = 11 where id = 1 => 1
-		1: commit => ok
-		2: commit => results_changed`,
-	"G-single, read skew": `1: select v from t where id = 1 => [[10]]
-		2: update t set v = v + 2 => 2
-		2: commit => ok
-		1: select v from t where id = 2 => results_changed
-		1: commit => results_changed`,
-	"G2-item, write skew": `1: select sum(v) from t => [[30]]
-		2: select sum(v) from t => [[30]]
-		1: update t set v = 0 where id = 1 => 1
-		2: update t set v = 0 where id = 2 => 1
-		1: commit => ok
-		2: commit => results_changed`,
-	"G2, write skew with a phantom": `1: select id from t where v % 3 = 0 => []
-		2: select id from t where v % 3 = 0 => []
-		1: insert into t values (3, 30) => 1
-		2: insert into t values (4, 42) => 1
-		1: commit => ok
-		2: commit => results_changed`,
 	"a decision by a caught error": `1: insert into t values (1, 0) => already_exists
 		1: insert into t values (3, 0) => 1
 		2: delete from t where id = 1 => 1
@@ -193,7 +140,9 @@ var interleavings = map[string]string{
 func TestInterleavedFunctionsHaveNoAnomaly(t *testing.T) {
 	t.Parallel()
 	m, admin := guardedNode(t, engine.NewestFormat, functionSchema)
-	for name, script := range interleavings {
+	scripts := maps.Clone(hermitage)
+	maps.Copy(scripts, interleavings)
+	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
 			u := newFunctionUser(t, "g", admin, nil, m)
 			u.execute("delete from t", "insert into t values (1, 10), (2, 20)")
