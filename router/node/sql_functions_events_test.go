@@ -392,6 +392,14 @@ func TestSlowAFunctionLosesItsRights(t *testing.T) {
 	})
 }
 
+// The only commit gets a clear refusal, so the application must not be told that it may have been applied.
+func TestSlowAFunctionLosesAWholeTable(t *testing.T) {
+	meetFunctions(t, whileRunning, []functionEvent{
+		narrowRole("its role may only read", "read: [t]"),
+		narrowRole("its role has only another table", "write: [members]"),
+	})
+}
+
 // The client repeats the commit. It must not happen twice, and the client must never say that it hasn't happened.
 func TestSlowAFunctionMeetsEventsBeforeItLearnsOfItsCommit(t *testing.T) {
 	const once = "attempt 1 adds 10"
