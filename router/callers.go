@@ -245,10 +245,7 @@ func (c *call) checkRights(t *program.Typed) (at step, stop bool) {
 
 // refuseStranger ends the call of a caller without a role in the group. The answer doesn't depend on
 // the schema, so it reveals nothing of it.
-func (c *call) refuseStranger(v viewer) step { return c.forbidUntyped(v.noRole(c.group.name)) }
-
-// forbidUntyped is forbid for a call that has no transaction to judge.
-func (c *call) forbidUntyped(refusal *api.Problem) step {
+func (c *call) refuseStranger(v viewer) step {
 	if c.req.Item.ID.IsZero() {
 		id, p := c.identify(documentID(c.raw))
 		if p != nil {
@@ -256,7 +253,7 @@ func (c *call) forbidUntyped(refusal *api.Problem) step {
 		}
 		c.req.Item.ID = id
 	}
-	return c.forbid(refusal, c.group.Judge(c.who, &program.Typed{Proc: -1}).Certain)
+	return c.forbid(v.noRole(c.group.name), c.group.Judge(c.who, &program.Typed{Proc: -1}).Certain)
 }
 
 // forbid ends a call with its id's recorded outcome, or else with a refusal. If that isn't certain,

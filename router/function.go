@@ -152,9 +152,7 @@ func (x *execution) commitOfFunction(f *localGroup, v View) (program.Typed, *eng
 	_, d, err := x.try(f, v)
 	abort, aborted := errors.AsType[*program.Abort](err)
 	switch {
-	case aborted && abort.Code == access.Code:
-		return program.Typed{}, nil, unrecorded(abort)
-	case aborted: // the last request had no such limit
+	case aborted: // a limit or a lost right, which the next attempt meets at its statement
 		return program.Typed{}, nil, resultsChanged(abort.Message)
 	case err != nil:
 		return program.Typed{}, nil, err

@@ -43,9 +43,6 @@ func (c *call) refuseBySchema(r *program.Refusal) step {
 	if document.Has(c.raw) {
 		return c.refuse(api.Invalid("/parts", "a transaction across groups can't be a line of a stream: send it as its own request"))
 	}
-	if r.Code == access.Code && c.op != nil && c.op.again != nil { // a node has found that in a function's statements
-		return c.forbidUntyped(refused(r))
-	}
 	if !dependsOnSchema(r) {
 		return c.refuse(refused(r)) // no schema could have accepted it
 	}
