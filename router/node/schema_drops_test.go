@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"lockstep/engine"
@@ -79,7 +80,10 @@ func TestACarefulChangeDropsNothing(t *testing.T) {
 
 // A request that joins a running change also learns what it drops.
 func TestSlowACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
-	t.Parallel()
+	simulate(t, testACarefulClientDoesNotJoinAChangeThatDrops)
+}
+
+func testACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
 	m, halted := haltableChanges(t)
 	const rows = 1500
 	m.writeNotes(rows)
@@ -103,6 +107,7 @@ func TestSlowACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
 	if want := fmt.Sprintf(`"lost":[{"place":"tables.notes.columns.text","rows":%d,"all":true}]`, rows); !strings.Contains(text, want) || !strings.Contains(text, `"dropping":{"schema":1,"revision":`) || !strings.Contains(text, `"log_from_start":true`) {
 		t.Errorf("while it is under way: %s", text)
 	}
+	synctest.Wait() // until the other request has joined
 	halted.Store(false)
 	if a := <-answer; a.Version == 0 {
 		t.Errorf("the change itself: %+v", a)
