@@ -146,7 +146,7 @@ func (c *Cursor) noteEnd() {
 
 // errOwnRevision ends a statement that would see a revision which the transaction won't get.
 var errOwnRevision = &program.Abort{Code: program.CodeInvalid, Message: "a statement reads the _revision of a row that the transaction has written, " +
-	"which is known only at the commit: write returning _revision, or take the revision of the outcome"}
+	"which is known only at the commit: take the revision of the outcome, or outside of a function write returning _revision"}
 
 // changedKeys has the rows and index entries that a scratch state has changed. A deleted one is nil.
 type changedKeys struct {

@@ -132,6 +132,9 @@ func (c *conn) rejected(s *statement, err error) error {
 	if strings.EqualFold(detail, `near "update": syntax error`) && s.hasWord("for") {
 		detail += "; " + writeDialect["for"]
 	}
+	if strings.HasSuffix(detail, "syntax error") && s.hasWord("offset") && !s.hasWord("limit") {
+		detail += "; OFFSET needs a LIMIT, as in limit -1 offset 5"
+	}
 	if strings.HasSuffix(detail, "syntax error") || strings.HasPrefix(detail, "unrecognized token") {
 		detail += spellingHint(s.text)
 	}

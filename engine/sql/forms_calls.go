@@ -86,6 +86,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 		if union(first).only(fromBytes) {
 			return formOf(fromBytes)
 		}
+		a.unpad(first...)
 		return union(first).asText()
 	case "date", "datetime", "strftime", "time":
 		return timeForm(name, args)
@@ -99,9 +100,13 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 		}
 		return union(first).asItem()
 	case "json_patch":
+		a.unpad(args...)
 		for _, o := range args {
 			a.wrap(o, " json(", ") ", true)
 		}
+		return union(args).asText()
+	case "length", "octet_length", "instr", "unicode", "like", "glob":
+		a.unpad(args...)
 	case "typeof", "json_type", "timediff", "sqlite_version":
 		return formOf(fromString)
 	}

@@ -125,7 +125,7 @@ func (doc *transactionDocument) function() (*Transaction, error) {
 		return nil, malformed("/batches has no place in a transaction function, because a run isn't atomic: send it by itself")
 	}
 	if len(doc.Statements) > MaxFunctionStatements {
-		return nil, invalid("a transaction function has at most %d statements: write many rows with one statement, or write a procedure", MaxFunctionStatements)
+		return nil, overLimit("a transaction function has at most %d statements: write many rows with one statement, or write a procedure", MaxFunctionStatements)
 	}
 	return doc.transaction(&Function{Ticket: doc.Ticket, Attempt: *cmp.Or(doc.Attempt, new("")), RollBack: doc.RollBack})
 }
