@@ -50,6 +50,7 @@ type FunctionLine struct {
 type functionTurns struct {
 	turns                     []stats.Figures
 	commits, attempts, failed atomic.Int64
+	shift                     atomic.Int64 // of all commits
 }
 
 // addFunctions measures the row functions.
@@ -85,7 +86,7 @@ func (r *Result) addFunctions(ctx context.Context, cfg Config) error {
 
 func (r *Result) measureFunctions(ctx context.Context, cfg *Config, both [2]functionSystem) error {
 	var lines []FunctionLine
-	var orders [2]int64
+	var orders, shifts [2]int64
 	for _, work := range functionWorks {
 		var done [2]functionTurns
 		for turn := range cfg.Repeat {
@@ -104,13 +105,14 @@ func (r *Result) measureFunctions(ctx context.Context, cfg *Config, both [2]func
 			lines = append(lines, FunctionLine{Work: work.name, Name: sideNames[side], PerSecond: *m.PerSecond, P50: *m.P50, P99: *m.P99,
 				Attempts: float64(d.attempts.Load()) / float64(max(1, d.commits.Load())), Failed: d.failed.Load(),
 				Ratio: ratio(d.turns, done[postgresSide].turns)})
+			shifts[side] += d.shift.Load()
 			if work.orders {
 				orders[side] += d.commits.Load()
 			}
 		}
 	}
 	for side, s := range both {
-		totals, err := checkTotals(ctx, s, int64(cfg.Accounts), orders[side])
+		totals, err := checkTotals(ctx, s, int64(cfg.Accounts), orders[side], shifts[side])
 		if err != nil {
 			return fmt.Errorf("%s: %w", sideNames[side], err)
 		}
@@ -127,7 +129,9 @@ func (t *functionTurns) take(ctx context.Context, cfg *Config, s functionSystem,
 		sources[caller] = rand.New(rand.NewPCG(cfg.Seed+uint64(len(t.turns)), uint64(caller)))
 	}
 	figures, err := closedLoop(ctx, cfg, cfg.Connections, func(ctx context.Context, caller int) (int64, error) {
-		committed, attempts, err := s.run(ctx, caller, work.draw(sources[caller], cfg.Accounts))
+		f, shift := work.draw(sources[caller], cfg.Accounts)
+		committed, attempts, err := s.run(ctx, caller, f)
+		t.shift.Add(count(committed) * int64(shift))
 		t.attempts.Add(int64(attempts))
 		t.commits.Add(count(committed))
 		t.failed.Add(count(!committed))
@@ -138,18 +142,19 @@ func (t *functionTurns) take(ctx context.Context, cfg *Config, s functionSystem,
 }
 
 // checkTotals finds lost updates, because a transfer writes the balances that it has computed.
-func checkTotals(ctx context.Context, s functionSystem, accounts, orders int64) (check.Result, error) {
+func checkTotals(ctx context.Context, s functionSystem, accounts, orders, shift int64) (check.Result, error) {
 	got, err := s.read(ctx, functionTotals)
 	if err != nil {
 		return check.Result{}, err
 	}
 	var want []string
-	for _, n := range []int64{accounts * openingBalance, orders, orders * linesPerOrder} {
+	sumOfIDs := accounts * (accounts - 1) / 2
+	for _, n := range []int64{accounts * openingBalance, sumOfIDs*openingBalance + shift, orders, orders * linesPerOrder} {
 		want = append(want, strconv.FormatInt(n, 10))
 	}
 	var f check.Finding
 	if !slices.Equal(got, want) {
-		f.Add("the money, the orders and their lines are %v, but should be %v", got, want)
+		f.Add("the money, its sum weighted by account, the orders and their lines are %v, but should be %v", got, want)
 	}
 	return f.Result("totals_as_acknowledged", "%d accounts, %d orders", accounts, orders), nil
 }
@@ -160,10 +165,10 @@ func functionTables(lines []FunctionLine, callers int) []report.Table {
 	}
 	t := report.Table{
 		Title:   fmt.Sprintf("Row “functions”, with %d callers", callers),
-		Columns: []string{"work", "system", "commits per second", "p99, ms", "attempts per commit", "relative to PostgreSQL"},
+		Columns: []string{"work", "system", "commits per second", "p99, ms", "attempts per commit", "given up", "relative to PostgreSQL"},
 	}
 	for _, l := range lines {
-		t.Rows = append(t.Rows, []any{l.Work, l.Name, l.PerSecond, l.P99, l.Attempts, l.Ratio})
+		t.Rows = append(t.Rows, []any{l.Work, l.Name, l.PerSecond, l.P99, l.Attempts, l.Failed, l.Ratio})
 	}
 	return []report.Table{t}
 }

@@ -42,16 +42,17 @@ var errDeclined = errors.New("the function has declined")
 type functionWork struct {
 	name   string
 	orders bool // each commit adds one
-	draw   func(r *rand.Rand, rows int) function
+	// draw also returns what the function's commit adds to the sum of id times balance.
+	draw func(r *rand.Rand, rows int) (f function, shift int)
 }
 
 var functionWorks = []functionWork{
 	{name: "transfers", draw: drawTransfer},
-	{name: "orders with UUIDs", orders: true, draw: func(r *rand.Rand, rows int) function { return drawOrder(r, rows, "orders") }},
-	{name: "orders with a sequence", orders: true, draw: func(r *rand.Rand, rows int) function { return drawOrder(r, rows, "numbered_orders") }},
+	{name: "orders with UUIDs", orders: true, draw: func(r *rand.Rand, rows int) (function, int) { return drawOrder(r, rows, "orders"), 0 }},
+	{name: "orders with a sequence", orders: true, draw: func(r *rand.Rand, rows int) (function, int) { return drawOrder(r, rows, "numbered_orders"), 0 }},
 }
 
-func drawTransfer(r *rand.Rand, accounts int) function {
+func drawTransfer(r *rand.Rand, accounts int) (f function, shift int) {
 	from := r.IntN(accounts)
 	to := (from + 1 + r.IntN(accounts-1)) % accounts
 	amount := 1 + r.IntN(10)
@@ -77,7 +78,7 @@ func drawTransfer(r *rand.Rand, accounts int) function {
 			}
 		}
 		return nil
-	}
+	}, amount * (to - from)
 }
 
 func drawOrder(r *rand.Rand, items int, table string) function {
@@ -132,5 +133,5 @@ func loadFunctions(ctx context.Context, s functionSystem, rows int) error {
 	return nil
 }
 
-const functionTotals = `select (select cast(sum(balance) as bigint) from accounts),
+const functionTotals = `select (select cast(sum(balance) as bigint) from accounts), (select cast(sum(id * balance) as bigint) from accounts),
 	(select count(*) from orders) + (select count(*) from numbered_orders), (select count(*) from lines)`
