@@ -38,11 +38,11 @@ func checkExecute(t *testing.T, server string) {
 
 func checkSQLShellWrites(t *testing.T) {
 	const prompt, inTransaction, noSignal = "bank> ", "bank*> ", 0
-	for _, form := range []string{"json", "csv"} {
+	for form, ending := range map[string]string{"json": `"already_exists"`, "csv": "nothing was committed"} {
 		p, press := startSQLShell(t, "--write", "--history=", "-o", form)
 		press("begin; insert into checking (id, balance) values (7, 10);\r", inTransaction)
 		press("insert into checking (id, balance) values (7, 10);\r", inTransaction)
-		press("commit;\r", "nothing was committed", prompt)
+		press("commit;\r", ending, prompt)
 		press("\x04")
 		p.end(noSignal)
 	}

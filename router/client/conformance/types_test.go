@@ -141,7 +141,7 @@ var compiledSchemas = map[string]string{
 
 // schemaOfWords uses words of the three languages and of the generated code in every place.
 func schemaOfWords() string {
-	const words = `any built_in parts
+	const words = `any built_in parts one many exports
 		async bytes class client constructor date datetime decimal dict error func group int lambda list lockstep marshal_json mro
 		name new none options params promise prototype self static str string table tables then to_string topics type typed_group`
 	var columns, params, tables, procedures, topics []string

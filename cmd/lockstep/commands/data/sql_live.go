@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
-	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 )
 
@@ -34,14 +32,14 @@ func (s *sqlRunner) runLive(ctx context.Context, t *sqlTransaction, text string)
 	stop()
 	if err != nil {
 		t.broken = true
-		return s.liveFailure(err)
+		return liveFailure(err)
 	}
 	t.statements = append(t.statements, statement)
 	s.warn(results[0].Warnings)
 	if s.form == "csv" { // standard output has only the rows
 		return s.writeResult(s.Out, s.Err, text, results[0])
 	}
-	return s.ShowValue(cli.Format(s.form), results[0], func(w io.Writer) error { return s.writeResult(w, w, text, results[0]) })
+	return s.writeResult(s.Out, s.Out, text, results[0])
 }
 
 func (s *sqlRunner) commitLive(ctx context.Context, tx *client.Tx) error {
@@ -52,22 +50,17 @@ func (s *sqlRunner) commitLive(ctx context.Context, tx *client.Tx) error {
 		return &doubtError{err, s.group, tx.ID()}
 	}
 	if err != nil {
-		return s.liveFailure(err)
+		return liveFailure(err)
 	}
-	report := func(w io.Writer) error {
-		_, err := fmt.Fprintln(w, "committed at revision", o.Revision)
-		return err
-	}
+	w := s.Out
 	if s.form == "csv" {
-		return report(s.Err)
+		w = s.Err
 	}
-	return s.Show(cli.Format(s.form), o.Raw, report)
+	_, err = fmt.Fprintln(w, "committed at revision", o.Revision)
+	return err
 }
 
-func (s *sqlRunner) liveFailure(err error) error {
-	if s.form == "json" {
-		return showAbort(s.App, cli.FormatJSON, err)
-	}
+func liveFailure(err error) error {
 	if client.HasCode(err, "results_changed") {
 		return errors.New("the transaction can't commit, because a result that it has shown is different now: start it again. " +
 			"Another transaction has changed the rows, or it has shown a time or a random value over a minute ago")

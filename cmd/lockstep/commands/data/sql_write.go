@@ -182,10 +182,10 @@ func (s *sqlRunner) begin(ctx context.Context, words string) error {
 	// It begins even after a mistake, or else the shell would commit each of the next statements.
 	w.open = &sqlTransaction{began: s.line}
 	if !sqlBegin.MatchString(words) {
-		return errors.New("write only BEGIN and a semicolon: every transaction is serializable")
+		return errors.New("BEGIN takes no options, because every transaction is serializable and may write: end this one with ROLLBACK, and leave them out")
 	}
 	var err error
-	if w.inShell && !w.dryRun {
+	if w.inShell && !w.dryRun && s.form != "json" { // programs expect one document for a transaction
 		w.open.live, err = s.beginLive(ctx)
 		w.open.broken = err != nil
 	}
