@@ -153,7 +153,8 @@ func (x *execution) commitOfFunction(f *localGroup, v View) (program.Typed, *eng
 	abort, aborted := errors.AsType[*program.Abort](err)
 	switch {
 	case aborted: // a limit or a lost right, which the next attempt meets at its statement
-		return program.Typed{}, nil, resultsChanged(abort.Message)
+		return program.Typed{}, nil, &api.Problem{Code: codeResultsChanged,
+			Detail: abort.Message + "; the caller's rights or a limit no longer allow the statements: run them again to see which one fails"}
 	case err != nil:
 		return program.Typed{}, nil, err
 	}

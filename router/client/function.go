@@ -48,6 +48,9 @@ func InTransaction[T any](ctx context.Context, c *Client, group, id string, f fu
 			}
 			err = &Problem{Status: p.Status, Code: "contended", Outcome: NotApplied, Group: group,
 				Detail: fmt.Sprintf("each of %d attempts met another transaction; in the last, %s", fn.Attempts, p.Detail)}
+			if errors.Is(ctx.Err(), context.Canceled) {
+				err = ctx.Err()
+			}
 		}
 		if err != nil && len(fn.inFlight) > 0 {
 			err = fn.settle(ctx, tx, err)
@@ -77,7 +80,7 @@ type function[T any] struct {
 func (fn *function[T]) attempt(ctx context.Context, tx *Tx) error {
 	fn.Attempts++
 	value, err := fn.call(tx)
-	writes, broken := tx.end()
+	writes, broken := tx.end(err == nil)
 	fn.mayRerun = broken != nil || err == nil
 	switch {
 	case tx.recorded != nil:

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // These codes are about transaction functions.
@@ -22,14 +23,17 @@ var (
 	errOverlap    = errors.New("client: rolling back a nested part would undo a write from outside of it: " +
 		"use the part's own Tx, and run parts one after the other")
 	errPartIsOpen = errors.New("client: a nested part is still running: wait for it before the transaction ends")
+	errUnawaited  = errors.New("client: a function returned before its statements had finished: wait for every goroutine that runs one")
 )
 
 // Tx is one attempt at a SQL transaction with code between its statements, or a nested part of one. InTransaction gives
 // one to its function. No node keeps anything for it, so it needs no rollback. Its statements run one after the other.
 type Tx struct {
 	*attemptState
-	parent   *Tx  // nil unless it is a part
-	isUndone bool // guarded by mu
+	parent   *Tx          // nil unless it is a part
+	began    int          // the number of statements before a part
+	isUndone bool         // guarded by mu
+	running  atomic.Int32 // calls of Execute, also those that wait for mu
 }
 
 // attemptState is what an attempt shares with its parts.
@@ -77,6 +81,8 @@ func (tx *Tx) Err() error {
 
 // Execute runs statements in one round trip, and returns a result for each. If one fails, none of them has an effect.
 func (tx *Tx) Execute(ctx context.Context, statements ...Statement) ([]StatementResult, error) {
+	tx.running.Add(1)
+	defer tx.running.Add(-1)
 	added := make([]json.RawMessage, len(statements))
 	for i, s := range statements {
 		doc, err := s.document(true)
@@ -118,15 +124,19 @@ func (tx *Tx) Nested(f func(part *Tx) error) error {
 	part := &Tx{attemptState: tx.attemptState, parent: tx}
 	tx.mu.Lock()
 	tx.openParts++
+	part.began = len(tx.effects)
 	tx.mu.Unlock()
 
 	err := f(part)
+	hasUnawaited := part.running.Load() > 0
 
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	tx.openParts--
 	if err != nil {
 		part.undo()
+	} else if hasUnawaited && tx.broken == nil {
+		tx.broken = errUnawaited
 	}
 	return err
 }
@@ -137,8 +147,16 @@ func (tx *Tx) includes(other *Tx) bool {
 
 func (tx *Tx) undo() {
 	tx.isUndone = true
+	if tx.broken != nil {
+		return
+	}
+	// The part's function may have written through the outer Tx by mistake, and expects that to be undone.
+	if slices.ContainsFunc(tx.effects[tx.began:], func(e effect) bool { return e.writes && e.by.includes(tx.parent) }) {
+		tx.broken = errOverlap
+		return
+	}
 	first := slices.IndexFunc(tx.effects, func(e effect) bool { return tx.includes(e.by) })
-	if first < 0 || tx.broken != nil {
+	if first < 0 {
 		return
 	}
 	if slices.ContainsFunc(tx.effects[first:], func(e effect) bool { return e.writes && !tx.includes(e.by) }) {
@@ -226,7 +244,7 @@ func isAboutStatement(err error) bool {
 	if !ok || p.Recorded() || p.Outcome != NotApplied {
 		return false
 	}
-	return slices.Contains([]string{"invalid", "malformed", "forbidden", "unknown_table", "too_large"}, p.Code)
+	return slices.Contains([]string{"invalid", "malformed", "forbidden", "unknown_table"}, p.Code)
 }
 
 // Commit ends a transaction from Begin. If the error's outcome is Unknown, call it again to find out.
@@ -234,12 +252,28 @@ func (tx *Tx) Commit(ctx context.Context) (*Outcome, error) {
 	if tx.isManaged || tx.parent != nil {
 		return nil, errors.New("client: this Tx commits when its function returns: leave out Commit")
 	}
-	_, _ = tx.end() // commit reports the same
+	_, _ = tx.end(true) // commit reports the same
 	o, err := tx.commit(ctx)
+	if HasCode(err, codeResultsChanged) && !isNotApplied(err) {
+		o, err = tx.excludeCommit(ctx, err)
+	}
 	if err == nil && attemptOf(o) != tx.name {
 		return nil, alreadyCommitted(o)
 	}
 	return o, err
+}
+
+// excludeCommit ends the doubt about a commit that can't be repeated. A rollback competes with it for the id.
+func (tx *Tx) excludeCommit(ctx context.Context, doubt error) (*Outcome, error) {
+	o, err := tx.send(ctx, functionRequest{RollBack: true})
+	if err == nil {
+		return o, nil
+	}
+	if p, ok := errors.AsType[*Problem](err); ok && p.Recorded() {
+		return nil, &Problem{Status: http.StatusConflict, Code: codeResultsChanged, Outcome: NotApplied, Group: tx.group,
+			Detail: "a result has changed since the statements ran, so nothing was committed: begin again, with a new id"}
+	}
+	return nil, doubt
 }
 
 // commit returns the outcome of the id, which may be that of another attempt.
@@ -288,11 +322,16 @@ func (tx *Tx) asCaller(ctx context.Context) context.Context {
 }
 
 // end refuses further statements. It returns whether any row has changed, and why the attempt can't commit.
-func (tx *Tx) end() (writes bool, broken error) {
+func (tx *Tx) end(wantsCommit bool) (writes bool, broken error) {
+	hasUnawaited := tx.running.Load() > 0
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
-	if tx.broken == nil && tx.openParts > 0 {
+	switch {
+	case tx.broken != nil, !wantsCommit:
+	case tx.openParts > 0:
 		tx.broken = errPartIsOpen
+	case hasUnawaited:
+		tx.broken = errUnawaited
 	}
 	broken = tx.broken
 	if broken == nil {

@@ -366,6 +366,7 @@ func TestSlowFunctionsThatIncrementOneRowAllSucceed(t *testing.T) {
 
 func testFunctionsThatIncrementOneRowAllSucceed(t *testing.T) {
 	nodes, u := functionCluster(t)
+	simulated.network.SetDelay(simulated.address, simulated.address, hopTime)
 	const programs, callers, each = 4, 16, 2
 	var all sync.WaitGroup
 	var seen [programs*callers*each + 1]atomic.Int32
@@ -386,6 +387,9 @@ func testFunctionsThatIncrementOneRowAllSucceed(t *testing.T) {
 	}
 	for i, m := range nodes { // one of them is the primary
 		awaits(t, "more functions have committed", func() bool { return int(commits.Load()) > 20*i })
+		if i == 0 && commits.Load() == programs*callers*each {
+			t.Error("all functions have ended before the first kill")
+		}
 		m.crash()
 		m.start()
 		m.awaitReady()

@@ -31,9 +31,11 @@ func TestFunctionsOfFourProgramsIncrementOneRow(t *testing.T) {
 		programs.Go(func() {
 			cmd := exec.CommandContext(t.Context(), command[0], command[1], c.servers(), c.Group, strconv.Itoa(callers), strconv.Itoa(each))
 			cmd.Env = c.env()
+			var complaints strings.Builder
+			cmd.Stderr = &complaints
 			var err error
-			if printed[i], err = cmd.CombinedOutput(); err != nil {
-				t.Errorf("%s: %v\n%s", command[1], err, printed[i])
+			if printed[i], err = cmd.Output(); err != nil {
+				t.Errorf("%s: %v\n%s", command[1], err, &complaints)
 			}
 		})
 	}

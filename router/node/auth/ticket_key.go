@@ -10,11 +10,7 @@ import (
 	"lockstep/router/node/internal/upgrade"
 )
 
-const (
-	ticketKeyBytes = 32
-	// ticketKeySeconds keeps the key among those of sessions, which expire. It gives no rights, so it is never replaced.
-	ticketKeySeconds = 100 * 365 * 24 * 3600
-)
+const ticketKeyBytes = 32
 
 // TicketKey returns the secret with which all nodes seal the tickets of transaction functions. The first function of a
 // cluster creates it. Only then is a context needed, which begin returns.
@@ -42,9 +38,7 @@ func (au *Authority) TicketKey(begin func() (context.Context, context.CancelFunc
 		}
 		key := make([]byte, ticketKeyBytes)
 		_, _ = rand.Read(key) // it never fails
-		return catalog.Call("add_session_key", map[string]any{
-			"id": catalog.TicketKeyID, "key": key, "seconds": int64(ticketKeySeconds), "most": maxSessionKeys,
-		}), nil
+		return addTicketKey(key), nil
 	})
 	if err != nil {
 		return nil, err
@@ -53,4 +47,14 @@ func (au *Authority) TicketKey(begin func() (context.Context, context.CancelFunc
 		return key, nil
 	}
 	return nil, &api.Problem{Code: "unavailable", Detail: "this node has not yet read the cluster's key for transaction functions"}
+}
+
+// addTicketKey fails with already_exists if another node was first. The key is among those of sessions, which
+// expire. It gives no rights, so it is never replaced.
+func addTicketKey(key []byte) map[string]any {
+	row := map[string]any{"id": "params.id", "key": "fromBase64(params.key)", "expires": "timestamp('9999-01-01T00:00:00Z')"}
+	return map[string]any{
+		"steps":  []any{map[string]any{"insert": map[string]any{"table": "session_keys", "row": row}}},
+		"params": map[string]any{"id": catalog.TicketKeyID, "key": key},
+	}
 }

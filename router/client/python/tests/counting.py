@@ -27,7 +27,7 @@ async def calling(client):
 
 
 async def main():
-    async with lockstep.AsyncClient(servers.split(",")) as client:
+    async with lockstep.AsyncClient(servers.split(","), timeout=300) as client:
         await asyncio.gather(*(calling(client) for _ in range(int(callers))))
 
 

@@ -1,6 +1,7 @@
 """Transactions that are functions."""
 
 import asyncio
+import contextlib
 import unittest
 import urllib.error
 import urllib.request
@@ -9,7 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 import cluster
 from support import PATIENCE, Async, Blocking, Mock
 
-from lockstep import AsyncClient, LockstepError, Problem, Statement, new_id
+from lockstep import AsyncClient, Client, LockstepError, Problem, Statement, new_id
+
+ADD = "update accounts set balance = balance + 1 where id = ?"
 
 
 def create(key):
@@ -120,11 +123,10 @@ class AsyncTransaction(Async, Transaction):
         self.assertEqual(self.balance(), 1235)
 
     def test_a_rollback_or_a_cancellation_never_commits_a_part(self):
-        add = "update accounts set balance = balance + 1 where id = ?"
 
         async def block(tx, fails):
             with tx.nested():
-                await tx.sql(add, [self.key])
+                await tx.sql(ADD, [self.key])
                 if fails:
                     await tx.sql("select 1")  # the other block writes meanwhile
                     raise KeyError
@@ -133,8 +135,8 @@ class AsyncTransaction(Async, Transaction):
             await asyncio.gather(block(tx, True), block(tx, False), return_exceptions=True)
 
         async def impatient(tx):
-            await tx.sql(add, [self.key])
-            second = asyncio.create_task(tx.sql(add, [self.key]))
+            await tx.sql(ADD, [self.key])
+            second = asyncio.create_task(tx.sql(ADD, [self.key]))
             await asyncio.sleep(0)
             second.cancel()
             await asyncio.wait([second])
@@ -148,12 +150,11 @@ class AsyncTransaction(Async, Transaction):
         self.assertEqual(self.balance(), 0)
 
     def test_a_function_that_forgets_to_await_a_statement_commits_nothing(self):
-        add = "update accounts set balance = balance + 1 where id = ?"
         tasks = []
 
         async def twice(tx):
-            await tx.sql(add, [self.key])
-            await tx.sql(add, [self.key])
+            await tx.sql(ADD, [self.key])
+            await tx.sql(ADD, [self.key])
 
         async def not_begun(tx):
             tasks.append(asyncio.create_task(twice(tx)))
@@ -166,7 +167,7 @@ class AsyncTransaction(Async, Transaction):
             tasks.append(asyncio.create_task(asyncio.wait_for(twice(tx), PATIENCE)))
 
         async def never_run(tx):
-            tx.sql(add, [self.key])
+            tx.sql(ADD, [self.key])
 
         async def in_a_block(tx):
             with tx.nested():
@@ -176,7 +177,7 @@ class AsyncTransaction(Async, Transaction):
 
         async def main(mistake):
             async def work(tx):
-                await tx.sql(add, [self.key])
+                await tx.sql(ADD, [self.key])
                 await mistake(tx)
 
             async with AsyncClient(cluster.servers()) as client:
@@ -191,3 +192,35 @@ class AsyncTransaction(Async, Transaction):
                 error = self.failure(RuntimeError, asyncio.run, main(mistake))
                 self.assertIn("await every statement", str(error))
                 self.assertEqual(self.balance(), 0)
+
+    def test_the_other_statements_of_a_failed_block_do_not_prevent_the_commit(self):
+        async def work(tx, cancels):
+            await tx.sql(ADD, [self.key])
+            with contextlib.suppress(LockstepError), tx.nested():
+                failing = asyncio.ensure_future(tx.sql("select from"))
+                later = asyncio.ensure_future(tx.sql(ADD, [self.key]))
+                later.add_done_callback(lambda done: done.cancelled() or done.exception())
+                try:
+                    await failing
+                finally:
+                    if cancels:
+                        later.cancel()
+
+        async def main(cancels):
+            async with AsyncClient(cluster.servers()) as client:
+                await client.group("main").transaction(lambda tx: work(tx, cancels))
+
+        asyncio.run(main(cancels=False))
+        asyncio.run(main(cancels=True))
+        self.assertEqual(self.balance(), 2)
+
+    def test_a_failed_block_does_not_keep_the_write_of_a_thread(self):
+        def work(tx):
+            with contextlib.suppress(KeyError), tx.nested(), ThreadPoolExecutor(1) as pool:
+                pool.submit(tx.sql, ADD, [self.key]).result()
+                raise KeyError
+
+        with Client(cluster.servers()) as client:
+            error = self.failure(RuntimeError, client.group("main").transaction, work)
+        self.assertIn("their own thread", str(error))
+        self.assertEqual(self.balance(), 0)

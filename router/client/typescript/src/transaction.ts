@@ -49,7 +49,7 @@ const isEvaluated = (body: Record<string, unknown>) =>
 /** A function that catches any other error must not commit: it would decide by an outage, or by an uncertified limit. */
 function isAboutStatement(error: unknown): boolean {
   if (!(error instanceof LockstepError) || error.recorded || error.outcome !== "not_applied") return false;
-  return ["invalid", "malformed", "forbidden", "unknown_table", "too_large"].includes(error.code);
+  return ["invalid", "malformed", "forbidden", "unknown_table"].includes(error.code);
 }
 
 function explained(error: unknown, id: string): unknown {
@@ -58,6 +58,12 @@ function explained(error: unknown, id: string): unknown {
   if (error.code !== "not_found" || error.status !== 404) return settled(error, id, false);
   const detail = "the node runs an earlier version without transaction functions: upgrade it first";
   return new LockstepError({ ...error.problem, code: "not_implemented", detail }, error);
+}
+
+/** Lets the program's work that is ready run first. Browsers lack setImmediate. */
+function afterReadyWork(): Promise<void> {
+  const { setImmediate: later = setTimeout } = globalThis as { setImmediate?: (callback: () => void) => unknown };
+  return new Promise((done) => later(() => done()));
 }
 
 /** Sends the requests of all attempts. */
@@ -76,11 +82,6 @@ class Sender {
   end(members: object, statements: readonly string[]): Promise<Outcome> {
     const call = { ...this.#call("execute", members, statements), id: this.id, write: true, valid: isOutcome };
     return this.channel.json(call, this.options);
-  }
-
-  /** Lets the program's work that is ready run first. */
-  afterTurn(): Promise<void> {
-    return new Promise((done) => this.channel.cluster.wire.afterTurn(done));
   }
 
   #call(route: string, members: object, statements: readonly string[]) {
@@ -130,12 +131,17 @@ class Part implements Tx {
 
   async nested<T>(work: (part: Tx) => T | Promise<T>): Promise<T> {
     const part = new Part(this.#attempt, this);
+    const began = this.#attempt.position();
     this.#attempt.openParts++;
     try {
       return await part.run(work);
     } catch (error) {
       part.#state = "undone";
-      await this.#attempt.undo((by) => by.#isWithin((outer) => outer === part));
+      await this.#attempt.undo({
+        began,
+        isOwn: (by) => by.#isWithin((outer) => outer === part),
+        isOuter: (by) => this.#isWithin((outer) => outer === by),
+      });
       throw error;
     } finally {
       this.#attempt.openParts--;
@@ -152,6 +158,14 @@ class Part implements Tx {
 interface Effect {
   by: Part;
   writes: boolean;
+}
+
+/** A nested part whose function has thrown. */
+interface FailedPart {
+  /** The number of statements before it. */
+  began: Promise<number>;
+  isOwn(by: Part): boolean;
+  isOuter(by: Part): boolean;
 }
 
 /** One call of the function. */
@@ -203,13 +217,22 @@ class Attempt {
     });
   }
 
+  /** The number of statements once those that are waiting have run. */
+  position(): Promise<number> {
+    return this.#queue.then(() => this.#effects.length);
+  }
+
   /** Undoes the statements of a part, after those that are waiting. It can't if the attempt has ended or is broken. */
-  async undo(isOfPart: (by: Part) => boolean): Promise<void> {
+  async undo({ began, isOwn, isOuter }: FailedPart): Promise<void> {
     if (this.#ended) return;
-    await this.#inTurn(() => {
-      const first = this.#effects.findIndex((effect) => effect && isOfPart(effect.by));
-      if (first < 0) return;
-      if (this.#effects.slice(first).some((effect) => effect?.writes && !isOfPart(effect.by))) {
+    const writersFrom = (first: number) =>
+      this.#effects.slice(first).flatMap((effect) => (effect?.writes ? [effect.by] : []));
+    await this.#inTurn(async () => {
+      // The part's function may have written through the outer tx by mistake, and expects that to be undone.
+      const isBypassed = writersFrom(await began).some(isOuter);
+      const first = this.#effects.findIndex((effect) => effect && isOwn(effect.by));
+      if (first < 0 && !isBypassed) return;
+      if (isBypassed || !writersFrom(first).every(isOwn)) {
         const advice = "use the part's own tx, and run parts one after the other";
         this.broken = { error: new TypeError(`rolling back a part would undo a write from outside of it: ${advice}`) };
         return;
@@ -227,7 +250,7 @@ class Attempt {
     await this.#queue;
     if (!mayCommit) return;
     // An async callback that nobody awaits may be about to send a statement.
-    await this.#sender.afterTurn();
+    await afterReadyWork();
     if (this.hasUnawaited) {
       const advice = "await every statement, and use for…of or Promise.all instead of forEach";
       this.broken ??= { error: new TypeError(`a function returned before its statements had finished: ${advice}`) };

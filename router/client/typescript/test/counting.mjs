@@ -2,7 +2,7 @@
 import { Client } from "lockstep-client";
 
 const [servers, name, callers, each] = process.argv.slice(2);
-const client = new Client({ servers });
+const client = new Client({ servers, timeout: 300_000 });
 
 async function increment(tx) {
   const { rows } = await tx.sql("select count from counts where key = 'one'");

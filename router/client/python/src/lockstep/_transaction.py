@@ -37,7 +37,7 @@ _RERUN_ROOM = 0.3
 _LAST_TURNS = 4
 
 _DIFFERENCE = "results_changed"
-_REFUSALS = ("invalid", "malformed", "forbidden", "unknown_table", "too_large")
+_REFUSALS = ("invalid", "malformed", "forbidden", "unknown_table")
 
 
 @dataclass(frozen=True)
@@ -96,14 +96,21 @@ def _already_committed(outcome: Outcome[Any]) -> LockstepError:
     return error
 
 
+@dataclass(eq=False)
 class _Part:
     """A `with nested()` block."""
 
-    is_undone = False
+    outer: tuple[_Part, ...]
+    began: int  # the number of statements before it
+    is_undone: bool = False
 
 
 # The blocks that the running code is in. Tasks inherit them.
 _parts: ContextVar[tuple[_Part, ...]] = ContextVar("parts", default=())
+
+
+def _is_undone(parts: tuple[_Part, ...]) -> bool:
+    return any(part.is_undone for part in parts)
 
 
 @dataclass(frozen=True)
@@ -147,7 +154,9 @@ class AsyncTx:
         self._monitor = sender.core.runtime.monitor()
         self._waiting: list[object] = []  # the first has its turn
         self._calls: list[Coroutine[Any, Any, Any]] = []
-        self._has_unawaited = False  # a statement has outlasted its function or its block
+        # These have the blocks of each statement that is missing, unless one of them is undone.
+        self._unawaited: list[tuple[_Part, ...]] = []  # it has outlasted its function or its block
+        self._cancelled: list[tuple[_Part, ...]] = []
         vars(self)["sql"] = _Noted(type(self).sql, self)
         vars(self)["execute"] = _Noted(type(self).execute, self)
 
@@ -159,7 +168,7 @@ class AsyncTx:
         """Run several statements in one round trip. If one fails, none has an effect."""
         added = [encode(one) for one in transaction_of(statements)["statements"]]
         if self._ended:
-            self._has_unawaited = True
+            self._unawaited.append(_parts.get())
             raise RuntimeError("the transaction has ended: await every statement in its function")
         turn = object()
         with self._monitor:
@@ -169,22 +178,22 @@ class AsyncTx:
             self._undo_failed_parts()
             if self._broken:
                 raise self._broken
-            if any(part.is_undone for part in _parts.get()):
+            if _is_undone(_parts.get()):
                 raise RuntimeError("the nested block was rolled back: await every statement in it")
             return await self._evaluate(added) if added else []
         except asyncio.CancelledError:
-            self._broken = self._broken or RuntimeError("a statement was cancelled")
+            self._cancelled.append(_parts.get())
             raise
         finally:
             if self._ended or self._finished_parts.intersection(_parts.get()):
-                self._has_unawaited = True
+                self._unawaited.append(_parts.get())
             with self._monitor:
                 self._waiting.remove(turn)
 
     @contextmanager
     def nested(self) -> Iterator[None]:
         """Undo the statements of a `with` block if it raises. The transaction can then go on."""
-        part = _Part()
+        part = _Part(_parts.get(), len(self._effects))
         self._open_parts.append(part)
         outer = _parts.set((*_parts.get(), part))
         try:
@@ -203,14 +212,19 @@ class AsyncTx:
         while self._failed_parts:
             part = self._failed_parts.pop(0)
             own = [i for i, effect in enumerate(self._effects) if part in effect.parts]
-            if not own:
-                continue
-            if any(e.writes and part not in e.parts for e in self._effects[own[0] :]):
+            since_own = self._effects[own[0] :] if own else []
+            overlaps = any(e.writes and part not in e.parts for e in since_own)
+            # A thread doesn't inherit the block, but the program expects its writes to be undone.
+            is_bypassed = any(
+                e.writes and set(e.parts) <= set(part.outer) for e in self._effects[part.began :]
+            )
+            if overlaps or is_bypassed:
                 self._broken = self._broken or RuntimeError(
                     "rolling back a nested block would undo a write from outside of it: "
-                    "run such blocks one after the other"
+                    "run such blocks one after the other, and their statements in their own thread"
                 )
-            self._roll_back_to(own[0])
+            if own:
+                self._roll_back_to(own[0])
 
     async def _evaluate(self, added: list[bytes]) -> list[StatementResult]:
         first = len(self._statements)
@@ -260,8 +274,10 @@ class AsyncTx:
         for call in self._calls:
             if inspect.getcoroutinestate(call) == inspect.CORO_CREATED:
                 call.close()
-                self._has_unawaited = True
-        if self._has_unawaited and not self._broken:
+                self._unawaited.append(())
+        if not all(map(_is_undone, self._cancelled)) and not self._broken:
+            self._broken = RuntimeError("a statement was cancelled")
+        if not all(map(_is_undone, self._unawaited)) and not self._broken:
             self._broken = RuntimeError(
                 "the function or a nested block ended before its statements had finished: "
                 "await every statement, and every task or thread that runs one"

@@ -50,6 +50,17 @@ export default {
     assert.deepEqual(left, [1, undefined, undefined, undefined, 0]);
   },
 
+  async "a function commits nothing after a limit, or if a failed part has used the outer tx"(_, { shop }) {
+    const bypassing = (tx) => tx.nested(() => tx.execute([create("outer")]).then(() => assert.fail())).catch(() => {});
+    await assert.rejects(shop.transaction(bypassing), /use the part's own tx/);
+    const tooMany = async (tx) => {
+      await tx.execute([create("outer")]);
+      await tx.execute(Array(1000).fill({ sql: "select 1" })).catch(() => {});
+    };
+    await assert.rejects(shop.transaction(tooMany), { code: "limit_exceeded" });
+    assert.equal(await counted(shop, "outer"), undefined);
+  },
+
   async "a function's statements keep their order, their params and their transaction"(_, { shop }) {
     let leaked;
     await shop.transaction((tx) => {
