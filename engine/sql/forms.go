@@ -203,8 +203,8 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 	case *ast.ExistsExpr:
 		a.query(e.Select, in)
 	case *ast.LikeExpr: // its children include the operator, which looks like a column
-		a.unpad(a.operand(e.X, in))
-		a.rows(in, e.Y, e.Escape)
+		a.unpad(a.operand(e.X, in), a.operand(e.Y, in))
+		a.rows(in, e.Escape)
 	default:
 		for _, child := range e.Children() {
 			if x, ok := child.(ast.Expr); ok {

@@ -30,10 +30,11 @@ var (
 // one to its function. No node keeps anything for it, so it needs no rollback. Its statements run one after the other.
 type Tx struct {
 	*attemptState
-	parent   *Tx          // nil unless it is a part
-	began    int          // the number of statements before a part
-	isUndone bool         // guarded by mu
-	running  atomic.Int32 // calls of Execute, also those that wait for mu
+	parent      *Tx          // nil unless it is a part
+	began       int          // the number of statements before a part
+	isUndone    bool         // guarded by mu
+	hasReturned bool         // a part's function has ended; guarded by mu
+	running     atomic.Int32 // calls of Execute here and in its parts, also those that wait for mu
 }
 
 // attemptState is what an attempt shares with its parts.
@@ -81,8 +82,10 @@ func (tx *Tx) Err() error {
 
 // Execute runs statements in one round trip, and returns a result for each. If one fails, none of them has an effect.
 func (tx *Tx) Execute(ctx context.Context, statements ...Statement) ([]StatementResult, error) {
-	tx.running.Add(1)
-	defer tx.running.Add(-1)
+	for part := tx; part != nil; part = part.parent {
+		part.running.Add(1)
+		defer part.running.Add(-1)
+	}
 	added := make([]json.RawMessage, len(statements))
 	for i, s := range statements {
 		doc, err := s.document(true)
@@ -98,12 +101,18 @@ func (tx *Tx) Execute(ctx context.Context, statements ...Statement) ([]Statement
 	if tx.broken != nil || len(added) == 0 {
 		return nil, tx.broken
 	}
-	for part := tx; part != nil; part = part.parent {
-		if part.isUndone {
-			return nil, errPartUndone
-		}
+	if tx.isWithin(func(part *Tx) bool { return part.isUndone }) {
+		return nil, errPartUndone
+	}
+	if tx.isWithin(func(part *Tx) bool { return part.hasReturned }) {
+		tx.broken = errUnawaited
+		return nil, tx.broken
 	}
 	return tx.evaluate(ctx, added)
+}
+
+func (tx *Tx) isWithin(matches func(*Tx) bool) bool {
+	return tx != nil && (matches(tx) || tx.parent.isWithin(matches))
 }
 
 // Select runs a statement that returns rows, and stores them like Client.Select.
@@ -133,6 +142,7 @@ func (tx *Tx) Nested(f func(part *Tx) error) error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	tx.openParts--
+	part.hasReturned = true
 	if err != nil {
 		part.undo()
 	} else if hasUnawaited && tx.broken == nil {

@@ -15,7 +15,7 @@ import (
 	"lockstep/router/client"
 )
 
-func TestAFunctionThatIgnoresALimitOrBypassesItsPartCommitsNothing(t *testing.T) {
+func TestAFunctionThatIgnoresALimitOrMisusesAPartCommitsNothing(t *testing.T) {
 	t.Parallel()
 	m, admin := guardedNode(t, engine.NewestFormat, functionSchema)
 	u, ctx := newFunctionUser(t, "g", admin, nil, m), t.Context()
@@ -24,6 +24,11 @@ func TestAFunctionThatIgnoresALimitOrBypassesItsPartCommitsNothing(t *testing.T)
 			_, _ = tx.Execute(ctx, slices.Repeat([]client.Statement{{SQL: "select 1"}}, sql.MaxFunctionStatements)...)
 		},
 		"too_large": func(tx *client.Tx) { ask(ctx, tx, "select ?", strings.Repeat("x", 9<<20)) },
+		"wait for every goroutine": func(tx *client.Tx) {
+			var leaked *client.Tx
+			_ = tx.Nested(func(part *client.Tx) error { leaked = part; return nil })
+			ask(ctx, leaked, "insert into t values (2, 0)")
+		},
 		"use the part's own Tx": func(tx *client.Tx) {
 			_ = tx.Nested(func(*client.Tx) error { return errors.New(ask(ctx, tx, "insert into t values (2, 0)")) })
 		},

@@ -63,7 +63,7 @@ func (s *sqlRunner) commitLive(ctx context.Context, tx *client.Tx) error {
 func liveFailure(err error) error {
 	if client.HasCode(err, "results_changed") {
 		return errors.New("the transaction can't commit, because a result that it has shown is different now: start it again. " +
-			"Another transaction has changed the rows, or it has shown a time or a random value over a minute ago")
+			"Another transaction has changed the rows or your rights, or it has shown a time or a random value over a minute ago")
 	}
 	if p, ok := errors.AsType[*client.Problem](err); ok && len(p.Errors) == 1 {
 		p.Detail = p.Errors[0].Detail // without its place in the request

@@ -224,3 +224,18 @@ class AsyncTransaction(Async, Transaction):
             error = self.failure(RuntimeError, client.group("main").transaction, work)
         self.assertIn("their own thread", str(error))
         self.assertEqual(self.balance(), 0)
+
+    def test_a_write_that_is_under_way_outlasts_a_later_block_that_fails(self):
+        async def optional(tx):
+            with contextlib.suppress(LockstepError), tx.nested():
+                await tx.execute([create(self.key)])
+
+        async def work(tx):
+            await asyncio.gather(tx.sql(ADD, [self.key]), optional(tx))
+
+        async def main():
+            async with AsyncClient(cluster.servers()) as client:
+                await client.group("main").transaction(work)
+
+        asyncio.run(main())
+        self.assertEqual(self.balance(), 1)

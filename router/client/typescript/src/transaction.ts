@@ -60,10 +60,19 @@ function explained(error: unknown, id: string): unknown {
   return new LockstepError({ ...error.problem, code: "not_implemented", detail }, error);
 }
 
-/** Lets the program's work that is ready run first. Browsers lack setImmediate. */
+/** Lets the program's work that is ready run first. Browsers lack setImmediate, and delay timers in hidden pages. */
 function afterReadyWork(): Promise<void> {
-  const { setImmediate: later = setTimeout } = globalThis as { setImmediate?: (callback: () => void) => unknown };
-  return new Promise((done) => later(() => done()));
+  const { setImmediate } = globalThis as { setImmediate?: (callback: () => void) => unknown };
+  if (setImmediate) return new Promise((done) => setImmediate(() => done()));
+  if (typeof MessageChannel === "undefined") return new Promise((done) => setTimeout(done));
+  const { port1, port2 } = new MessageChannel();
+  return new Promise((done) => {
+    port1.onmessage = () => {
+      port1.close();
+      done();
+    };
+    port2.postMessage(null);
+  });
 }
 
 /** Sends the requests of all attempts. */

@@ -101,7 +101,7 @@ class _Part:
     """A `with nested()` block."""
 
     outer: tuple[_Part, ...]
-    began: int  # the number of statements before it
+    began: int  # the number of calls before it
     is_undone: bool = False
 
 
@@ -119,6 +119,7 @@ class _Effect:
 
     parts: tuple[_Part, ...] = ()
     writes: bool = False
+    call: int = 0  # counts from 1
 
 
 class _Noted(partial[Any]):
@@ -152,7 +153,8 @@ class AsyncTx:
         self._broken: BaseException | None = None  # why it can't commit
         self._ended = False
         self._monitor = sender.core.runtime.monitor()
-        self._waiting: list[object] = []  # the first has its turn
+        self._call_count = 0
+        self._waiting: list[int] = []  # the numbers of calls; the first has its turn
         self._calls: list[Coroutine[Any, Any, Any]] = []
         # These have the blocks of each statement that is missing, unless one of them is undone.
         self._unawaited: list[tuple[_Part, ...]] = []  # it has outlasted its function or its block
@@ -170,17 +172,18 @@ class AsyncTx:
         if self._ended:
             self._unawaited.append(_parts.get())
             raise RuntimeError("the transaction has ended: await every statement in its function")
-        turn = object()
         with self._monitor:
+            self._call_count += 1
+            turn = self._call_count
             self._waiting.append(turn)
         try:
-            await self._monitor.until(lambda: self._waiting[0] is turn)
+            await self._monitor.until(lambda: self._waiting[0] == turn)
             self._undo_failed_parts()
             if self._broken:
                 raise self._broken
             if _is_undone(_parts.get()):
                 raise RuntimeError("the nested block was rolled back: await every statement in it")
-            return await self._evaluate(added) if added else []
+            return await self._evaluate(added, turn) if added else []
         except asyncio.CancelledError:
             self._cancelled.append(_parts.get())
             raise
@@ -193,7 +196,7 @@ class AsyncTx:
     @contextmanager
     def nested(self) -> Iterator[None]:
         """Undo the statements of a `with` block if it raises. The transaction can then go on."""
-        part = _Part(_parts.get(), len(self._effects))
+        part = _Part(_parts.get(), self._call_count)
         self._open_parts.append(part)
         outer = _parts.set((*_parts.get(), part))
         try:
@@ -215,9 +218,8 @@ class AsyncTx:
             since_own = self._effects[own[0] :] if own else []
             overlaps = any(e.writes and part not in e.parts for e in since_own)
             # A thread doesn't inherit the block, but the program expects its writes to be undone.
-            is_bypassed = any(
-                e.writes and set(e.parts) <= set(part.outer) for e in self._effects[part.began :]
-            )
+            meanwhile = [e for e in self._effects if e.call > part.began]
+            is_bypassed = any(e.writes and set(e.parts) <= set(part.outer) for e in meanwhile)
             if overlaps or is_bypassed:
                 self._broken = self._broken or RuntimeError(
                     "rolling back a nested block would undo a write from outside of it: "
@@ -226,7 +228,7 @@ class AsyncTx:
             if own:
                 self._roll_back_to(own[0])
 
-    async def _evaluate(self, added: list[bytes]) -> list[StatementResult]:
+    async def _evaluate(self, added: list[bytes], call: int) -> list[StatementResult]:
         first = len(self._statements)
         try:
             answer = await self._sender.evaluate(self._ticket, self._statements + added)
@@ -245,7 +247,7 @@ class AsyncTx:
             raise self._broken
         raw_results, failed = answer["results"][first - self._answered :], answer.get("failed")
         results = [statement_result(raw) for raw in raw_results]
-        self._effects += [_Effect(_parts.get(), result.changes > 0) for result in results]
+        self._effects += [_Effect(_parts.get(), result.changes > 0, call) for result in results]
         if failed:
             self._effects.append(_Effect())
         self._statements += added[: len(self._effects) - first]

@@ -101,6 +101,20 @@ export default {
     assert.equal(await counted(shop, "forgotten 3"), 0);
   },
 
+  async "a forgotten statement is noticed without setImmediate too, as in browsers"(t, { shop }) {
+    const { setImmediate } = globalThis;
+    t.after(() => Object.assign(globalThis, { setImmediate }));
+    async function late(tx) {
+      for (let i = 0; i < 100; i++) await null;
+      await tx.sql("select 1");
+    }
+    const work = (tx) => {
+      globalThis.setImmediate = undefined;
+      late(tx).catch(() => Object.assign(globalThis, { setImmediate }));
+    };
+    await assert.rejects(shop.transaction(work), /await every statement/);
+  },
+
   async "a nested part is undone whole, and takes no other write with it"(_, { shop }) {
     const failing = async (part) => {
       await part.execute([create("part 1")]);
