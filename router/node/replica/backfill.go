@@ -39,7 +39,7 @@ func (rs *Set) driveChanges(c *Replica) {
 		case change == nil:
 			pace = changePace{}
 			pause = -1 // until there is one
-		case !c.Log.IsLeader(), rs.Self.Halted("change the schema of "+c.Group):
+		case !c.Log.IsLeader(), rs.Self.Halted("change the schema of " + c.Group):
 			pause = changePoll
 		default:
 			rs.countRows(c, change)
