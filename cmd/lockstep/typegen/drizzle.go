@@ -24,7 +24,7 @@ const drizzleReserved = `arguments await break case catch class const continue d
 	extends false finally for function if implements import in instanceof interface let new null package private protected public
 	return static super switch then this throw true try typeof undefined var void while with yield
 	constructor hasOwnProperty isPrototypeOf propertyIsEnumerable toLocaleString toString valueOf
-	core orm relations lockstep one many exports require module`
+	one many exports require module core orm relations lockstep`
 
 // drizzleColumns has the function for each type. %s stands for its arguments.
 var drizzleColumns = map[string]string{
