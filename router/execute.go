@@ -225,6 +225,7 @@ func (x *execution) onDraft(f *localGroup, v View, id entry.ID, counted bool, wo
 		return nil, err
 	}
 	options := sql.Options{Group: f.name, Now: now, MaxRows: uint64(x.srv.cfg.SQLMaxRows), Poll: st.poll, Access: st.access}
+	options.TypedExpressions = prefersTypedExpressions(x.rq)
 	if counted {
 		x.meter.begin(f, d)
 		options.Ended = x.meter.ended

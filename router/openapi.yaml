@@ -290,6 +290,7 @@ paths:
 
         With `attempt`, it commits a transaction function: see `evaluate`. `result` is then `{"attempt": …}`.
       parameters:
+        - {$ref: '#/components/parameters/TypedExpressionsParam'}
         - {name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}
         - {$ref: '#/components/parameters/TryParam'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Statements'}}}}
@@ -312,6 +313,8 @@ paths:
         409 `results_changed` records nothing: start again without a ticket, under the same id. Repeat an unanswered commit unchanged.
         If that gets `results_changed`, the first one may still commit. The outcome's `attempt` then tells which one counts.
         To give up in that case, send `{"id": …, "rollback": true}` to `execute`.
+      parameters:
+        - {$ref: '#/components/parameters/TypedExpressionsParam'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/FunctionStatements'}}}}
       responses:
         '200':
@@ -468,7 +471,7 @@ paths:
         - {$ref: '#/components/parameters/AtRevisionParam'}
         - {$ref: '#/components/parameters/MaxLagMsParam'}
         - {name: explain, in: query, schema: {type: boolean}, description: Return the plan instead of the rows}
-        - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, `*` has the key and then the other columns in the order of the schema''s files. Otherwise those are sorted by name'}
+        - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, `*` has the key and then the other columns in the order of the schema''s files. Otherwise those are sorted by name. With `expressions=typed`, bools, durations and json keep their types in expressions and unions'}
         - {name: raw, in: query, schema: {type: boolean}, description: 'In CSV, put no apostrophe before text that a spreadsheet would run as a formula'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Statement'}}}}
       responses:
@@ -494,6 +497,7 @@ paths:
         256 KiB. A result has at most 1 MiB, and all together 16 MiB.
       parameters:
         - {name: min_revision, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The revision of the last answer. Without it, the first read is linearizable. Leave it out after 404 `unknown_revision`'}
+        - {$ref: '#/components/parameters/TypedExpressionsParam'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LiveQueries'}}}}
       responses:
         '200':
@@ -2133,6 +2137,7 @@ components:
     ScheduleParam: {name: schedule, in: path, required: true, schema: {type: string}}
     CallParam: {name: call, in: path, required: true, schema: {type: string}, description: 'The id of a delayed call, percent-encoded: a slash is %2F'}
     IdempotencyKeyParam: {name: Idempotency-Key, in: header, schema: {type: string}, description: 'A retry with the same key is executed only once'}
+    TypedExpressionsParam: {name: Prefer, in: header, schema: {type: string}, description: 'With `expressions=typed`, bools, durations and json keep their types in the expressions and unions of SQL results. Send it with every request of a transaction function, or with none'}
     NodeParam: {name: node, in: path, required: true, schema: {type: string}}
     SiteParam: {name: site, in: path, required: true, schema: {type: string}, description: 'A value of the node label `site`'}
     TaskParam: {name: task, in: path, required: true, schema: {type: string}}

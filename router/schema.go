@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"mime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -71,7 +72,8 @@ func prefersWrittenOrder(rq *Request) bool { return prefers(rq, "order=written")
 
 // prefers reads a header, because older nodes would refuse a parameter that they don't know.
 func prefers(rq *Request, what string) bool {
-	return bytes.Contains(rq.HTTP.Request.Header.Peek("Prefer"), []byte(what))
+	hasIt := func(line []byte) bool { return bytes.Contains(line, []byte(what)) }
+	return slices.ContainsFunc(rq.HTTP.Request.Header.PeekAll("Prefer"), hasIt)
 }
 
 // withDerived inserts the derived fields before the document's own.

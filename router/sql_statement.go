@@ -94,11 +94,14 @@ func (st *statement) openQuery() (resultRows, error) {
 	}
 	request.Explain, request.SchemaOrder = st.rq.Flag("explain", false), prefersWrittenOrder(st.rq)
 	o := sql.Options{Group: st.group.name, Now: st.srv.cfg.Now(), Poll: st.poll, Access: st.access, IsIdle: st.isIdle}
+	o.TypedExpressions = prefersTypedExpressions(st.rq)
 	if st.format == sqlJSON {
 		o.MaxRows = uint64(st.srv.cfg.SQLMaxRows)
 	}
 	return st.srv.sqlPool.Query(st.view.Unguarded(), request, o)
 }
+
+func prefersTypedExpressions(rq *Request) bool { return prefers(rq, "expressions=typed") }
 
 func (st *statement) access(t *schema.Table) (engine.RowFilter, error) {
 	st.tables = append(st.tables, t.Name)

@@ -67,13 +67,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 			// In "?1 = 'all' or date(at) > ?1", the other use may keep a value from the comparison.
 			a.checks = slices.DeleteFunc(a.checks, func(c paramCheck) bool { return a.uses[c.param] > 1 })
 			if len(columns) == len(s.kinds) {
-				a.decimalResults(columns)
-				for i, column := range columns {
-					s.kinds[i] = cmp.Or(column.resultKind(), s.kinds[i])
-					if column.only(fromString) {
-						a.plainTexts = append(a.plainTexts, i)
-					}
-				}
+				a.resultDecoders(columns)
 			}
 			a.refuseRoundedLiterals()
 			s.adaptation = a.adaptation

@@ -55,6 +55,7 @@ type statementKey struct {
 	prefix, text, types string
 	choice              choice
 	unmerged            bool
+	typed, padded       bool // see Options.TypedExpressions and Request.hasPaddedParams
 }
 
 // statement is a prepared statement.
@@ -81,6 +82,8 @@ type statement struct {
 	// These describe the columns that it reads. A name with several types has KNull.
 	reads       uint // a bit for each lang.Kind
 	kindsByName map[string]lang.Kind
+
+	hasPaddedParams bool
 
 	adapted bool // Stmt is no longer that of text
 	adaptation
@@ -170,7 +173,7 @@ func (c *conn) table(name string) *schema.Table {
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.
 func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
-	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged}
+	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged, c.run.TypedExpressions, r.hasPaddedParams()}
 	if s := c.statements[key]; s != nil {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())
@@ -263,6 +266,7 @@ var noSuchName = regexp.MustCompile(`^(no such (table|column)|cannot join using 
 func (c *conn) compile(key statementKey, respelled edits) (s *statement, unknownName bool, err error) {
 	text := respelled.apply(key.text)
 	s = &statement{written: key.text, respelled: respelled, text: text, tokens: tokens(text), kindsByName: map[string]lang.Kind{}}
+	s.hasPaddedParams = key.padded
 	c.run.statement = s
 	if err := s.checkText(); err != nil {
 		return nil, false, err

@@ -35,8 +35,9 @@ type adaptation struct {
 	// listDetours means the same for the numbers within given JSON.
 	detours, listDetours bool
 	givenJSON            givenJSON
-	results              []*conversion // for the doubles in each column with decimals; may be empty
-	plainTexts           []int         // the columns of the result whose text is never a timestamp or a uint, however it looks
+
+	results  []decoder // of the columns; may be empty
+	decoders []decoder // of the calls of with_type
 
 	warnings []string
 }

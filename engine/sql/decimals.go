@@ -397,25 +397,3 @@ func (a *analysis) castDecimal(o operand, typ string) {
 		a.inexact("this cast", o, "round(x, 2), or "+asDouble)
 	}
 }
-
-// decimalResults notes the conversion for doubles in each column of the result that has decimals.
-func (a *analysis) decimalResults(columns []output) {
-	a.results = make([]*conversion, len(columns))
-	for i, column := range columns {
-		if column.has(fromDecimal) {
-			c := column.toDecimal(fmt.Sprintf("the column %.60s", a.statement.columns[i]))
-			a.results[i], a.detours = &c, a.detours || column.has(fromParam)
-		}
-	}
-}
-
-// resultKind returns the type of a result's column if SQLite has it as mere text, or else KNull.
-func (f form) resultKind() lang.Kind {
-	switch {
-	case f.has(fromDecimal) && f.only(fromDecimal|fromNumber|fromNumberLiteral|fromParam):
-		return lang.KDecimal
-	case f.has(fromDay) && f.only(fromDay|fromDate) && f.layout == dayLayout:
-		return lang.KDate
-	}
-	return lang.KNull
-}

@@ -21,6 +21,7 @@ type derived struct {
 	given  []int    // the columns of a row that follow the author's parameters
 	// hasSubquery is for a statement about one written row. The written table then has its writtenPrefix.
 	hasSubquery bool
+	isReturned  bool // the caller gets its rows
 }
 
 // copied says that a text continues like its source from two positions on.

@@ -40,7 +40,7 @@ func (r *Rows) stepInto(into []target) error {
 	for i, to := range into {
 		v := r.run.statement.ColumnValue(i)
 		var ok bool
-		if r.values[i], ok = to.fit(v); !ok {
+		if r.values[i], ok = to.fit(v, r.run.statement.resultDecoder(i)); !ok {
 			r.values[i] = value.Value{}
 		}
 		if !ok && r.misfit == "" {
@@ -85,8 +85,11 @@ func whyNoDocument(text []byte) string {
 }
 
 // fit converts a value if that loses nothing. Text may have the form that answers have.
-func (to target) fit(v sqlite3.Value) (value.Value, bool) {
+func (to target) fit(v sqlite3.Value, d *decoder) (value.Value, bool) {
 	kind := kindOf(to.table, to.column)
+	if d.mayBePadded && kind == lang.KString && withoutPadding(v) != nil {
+		return value.OfString(string(withoutPadding(v))), true
+	}
 	switch stored := v.Type(); {
 	case stored == sqlite3.NULL:
 		return value.Value{}, true

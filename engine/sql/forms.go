@@ -51,6 +51,7 @@ const (
 type form struct {
 	origin
 	traits
+	meaning
 	// layout is the format of the times among the values. Texts of one layout sort like their
 	// instants. It is empty if no value looks like a time. It is zeros for a number from strftime(), such as 00 for %m.
 	layout string
@@ -77,6 +78,7 @@ func formOf(o origin) form { return form{origin: o, layout: anyLayout} }
 func (f form) or(g form) form {
 	both := form{origin: f.origin | g.origin, traits: f.traits | g.traits, layout: cmp.Or(f.layout, g.layout)}
 	both.document = f.document || g.document
+	both.meaning = f.meaning | g.meaning
 	if f.layout != g.layout && f.layout != "" && g.layout != "" {
 		both.layout = anyLayout
 	}
@@ -102,6 +104,8 @@ func formOfKind(kind lang.Kind, column string) form {
 		f.traits = floating
 	case lang.KJSON:
 		f.document = true
+	case lang.KDuration:
+		f.meaning = meansDuration
 	}
 	return f
 }
@@ -119,13 +123,15 @@ func (f form) asText() form {
 
 // asItem returns the form of the values inside this JSON.
 func (f form) asItem() form {
-	switch {
-	case f.only(anyGiven):
+	if f.only(anyGiven) {
 		return formOf(fromList)
-	case f.has(anyTime):
-		return formOf(fromJSON | fromTimeText)
 	}
-	return formOf(fromJSON)
+	item := formOf(fromJSON)
+	item.meaning = meansItem
+	if f.has(anyTime) {
+		item.origin |= fromTimeText
+	}
+	return item
 }
 
 // formOfExpr is expr without the traits.
@@ -279,8 +285,11 @@ func (a *analysis) binary(e *ast.BinaryExpr, in *scope) form {
 		return x.or(y).asText()
 	case ast.OpPtr, ast.OpPtr2:
 		a.givenJSON.note(e.X, x)
+		a.unpad(operand{form: x, node: e.X})
 		item := x.asItem()
-		item.document = x.isOnlyDocument() && e.Op == ast.OpPtr
+		if x.isOnlyDocument() && e.Op == ast.OpPtr {
+			item.document, item.meaning = true, 0
+		}
 		return item
 	}
 	return formOf(fromNumber)
@@ -306,9 +315,10 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 	}
 	if f.has(fromDecimal) {
 		a.castDecimal(o, typ)
-	} else if f.has(fromUint) && textType.MatchString(typ) { // a cast keeps the collation
-		a.unpad(o)
-		a.wrap(o, " (", ") || '' ", true)
+	} else if a.mayBePadded(f) && (textType.MatchString(typ) || typ == "blob") {
+		if a.unpad(o); f.has(fromUint) && typ != "blob" { // a cast keeps the collation
+			a.wrap(o, " (", ") || '' ", true)
+		}
 	}
 	name, _, _ := strings.Cut(typ, " ")
 	switch {
@@ -321,7 +331,9 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 			a.terms[e] = []operand{o} // next to a decimal, it keeps its digits
 		}
 		a.asNanoseconds(o, false)
-		return f.asSum()
+		number := f.asSum()
+		number.meaning = meansCast
+		return number
 	case f.has(anyInstant) && !f.has(fromNumber):
 		return form{origin: f.origin | fromTimeText, layout: f.layout} // any text may be compared with it
 	}

@@ -34,6 +34,10 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	a.window(e.Over, in)
 	a.operands = ofArgs
 	name := strings.ToLower(e.Name.Name)
+	if name == withTypeFunction && len(args) == 1 {
+		a.withType(e, args[0])
+		return formOf(fromString)
+	}
 	if a.decimalCall(e, name, args) {
 		return formOf(fromDecimal)
 	}
@@ -58,6 +62,9 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 			a.collations++
 		}
 	}
+	if !slices.Contains(paddedFunctions, name) {
+		a.unpad(args...)
+	}
 	first := args[:min(1, len(args))]
 	switch name {
 	case "coalesce", "ifnull":
@@ -79,14 +86,13 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	case "timestamp":
 		return formOfKind(lang.KTimestamp, "")
 	case "duration":
-		return formOf(fromDuration)
+		return formOfKind(lang.KDuration, "")
 	case "bytes", "unhex", "zeroblob", "randomblob":
 		return formOf(fromBytes)
 	case "substr", "substring":
 		if union(first).only(fromBytes) {
 			return formOf(fromBytes)
 		}
-		a.unpad(first...)
 		return union(first).asText()
 	case "date", "datetime", "strftime", "time":
 		return timeForm(name, args)
@@ -100,19 +106,15 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 		}
 		return union(first).asItem()
 	case "json_patch":
-		a.unpad(args...)
 		for _, o := range args {
 			a.wrap(o, " json(", ") ", true)
 		}
 		return union(args).asText()
-	case "length", "octet_length", "instr", "unicode", "like", "glob":
-		a.unpad(args...)
 	case "typeof", "json_type", "timediff", "sqlite_version":
 		return formOf(fromString)
 	}
 	switch {
 	case slices.Contains(textFunctions, name):
-		a.unpad(args...)
 		return union(args).asText()
 	case name == "avg" && union(first).has(fromTimestamp): // SQLite's users expect the average year
 		a.warnOfYears(args[0])

@@ -43,6 +43,8 @@ func (c *conn) addFunctions() error {
 		db.CreateFunction(unpackFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpack),
 		db.CreateFunction(zonedFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.zonedCall),
 		db.CreateFunction(unpaddedFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpadded),
+		db.CreateFunction(withTypeFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.withType),
+		db.CreateFunction(decodingFunction, 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.withType),
 		db.CreateFunction("random", 0, sqlite3.INNOCUOUS, c.random),
 		db.CreateFunction("randomblob", 1, sqlite3.INNOCUOUS, c.randomBlob),
 		db.CreateFunction("json_patch", 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS|sqlite3.RESULT_SUBTYPE, c.jsonPatch),

@@ -18,10 +18,15 @@ import (
 
 // asSum returns the form of a sum or an average of these values.
 func (f form) asSum() form {
-	if unit := f.origin & (fromDuration | fromEpoch); unit != 0 {
-		return formOf(unit)
+	unit := f.origin & (fromDuration | fromEpoch)
+	if unit == 0 {
+		return f.asAmount()
 	}
-	return f.asAmount()
+	sum := formOf(unit)
+	if sum.meaning = meansCast; f.includes(meansDuration) && unit == fromDuration {
+		sum.meaning = meansDuration
+	}
+	return sum
 }
 
 // asAmount returns the form of a number that is computed from these values, and has another unit.

@@ -39,6 +39,9 @@ type Pool struct {
 // Query starts a statement. The view must stay open until the Rows are closed. If the statement
 // is wrong or exceeds a limit, the error of Query or Rows.Err is a *program.Refusal.
 func (p *Pool) Query(view *engine.View, request *Request, o Options) (*Rows, error) {
+	if d := request.derived; d != nil && !d.isReturned {
+		o.TypedExpressions = false
+	}
 	r := &Rows{pool: p, conn: p.take(view.Compiled(), request.SchemaOrder), run: run{Options: o, view: view, derived: request.derived}}
 	r.conn.run, r.run.samples = &r.run, &p.samples
 	r.fail(guard(func() error {

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/ncruces/go-sqlite3"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/value"
@@ -114,27 +115,16 @@ func (r *Rows) step() error {
 	size := 0
 	for i, kind := range s.kinds {
 		v := s.ColumnValue(i)
-		stored := storedKinds[v.Type()]
-		if stored == lang.KNull {
+		if v.Type() == sqlite3.NULL {
 			r.values[i] = value.Value{}
 			continue
 		}
-		if kind == lang.KNull && stored == lang.KString && !slices.Contains(s.plainTexts, i) {
-			kind = s.kindOfText(v.RawText())
+		var err error
+		if r.values[i], kind, err = s.read(v, kind, s.resultDecoder(i)); err != nil {
+			return err
 		}
-		var ok bool
-		if stored == lang.KDouble && i < len(s.results) && s.results[i] != nil {
-			text, err := s.results[i].decimal(valueOf(v))
-			if err != nil {
-				return err
-			}
-			kind = lang.KDecimal
-			r.values[i], _ = fromText(kind, []byte(text.Str()))
-		} else if r.values[i], ok = exactly(kind, v); !ok { // an expression, or another type in a union
-			kind = stored
-			if r.values[i], ok = exactly(kind, v); !ok {
-				return failed("the column %s is infinite, which JSON can't express", r.names[i])
-			}
+		if kind == lang.KNull {
+			return failed("the column %s is infinite, which JSON can't express", r.names[i])
 		}
 		r.seen[i].add(kind, r.values[i])
 		if size += memoryOf(r.values[i]); size > maxRowBytes {
@@ -148,17 +138,6 @@ func memoryOf(v value.Value) int {
 	const valueBytes = 24
 	size := v.Size()
 	return size.Bytes + size.Nodes*valueBytes
-}
-
-// kindOfText recognizes the forms of our types in an expression, such as max(column).
-func (s *statement) kindOfText(text []byte) lang.Kind {
-	switch {
-	case s.readsKind(lang.KTimestamp) && hasTimestampLayout(text):
-		return lang.KTimestamp
-	case s.readsKind(lang.KUint) && len(text) == uintDigits:
-		return lang.KUint
-	}
-	return lang.KString
 }
 
 // Values returns the present row. The slice is valid until Next.

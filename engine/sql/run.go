@@ -53,6 +53,8 @@ type Options struct {
 	IsIdle func() bool
 	// Ended is called after each statement of a transaction, also one that fails. So the caller can take its time.
 	Ended func(StatementUsage)
+	// TypedExpressions lets bools, durations and json keep their types in the expressions and unions of a result.
+	TypedExpressions bool
 
 	byKey         *schema.Table       // is read without its indexes, for a batch
 	rereadsByKey  bool                // that applies only to its name with the writtenPrefix

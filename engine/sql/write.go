@@ -452,6 +452,7 @@ func (w *writer) compileReturning() error {
 	}
 	if computed != nil {
 		w.plain, w.computed = nil, w.fromOwnRow(d).done()
+		w.computed.isReturned = true
 		w.refuseAggregates(computed, w.from, w.derive())
 	}
 	return nil

@@ -1,0 +1,225 @@
+package sql
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/ncruces/go-sqlite3"
+	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/value"
+)
+
+// SQLite returns only integers, doubles, text and blobs. The form of an expression tells which of our types they stand for.
+
+// decoder says how to read the values of an expression. The zero decoder takes them as SQLite has them.
+type decoder struct {
+	kind    lang.Kind   // the type of all values, if the form tells it
+	decimal *conversion // for the doubles among decimals
+	// isPlainText means that text is never a timestamp or a uint, however it looks.
+	isPlainText bool
+	mayBePadded bool
+
+	// These are set only for typed expressions, and serve if types are mixed.
+	ofNumbers, ofText lang.Kind
+	hasTimestamps     bool
+}
+
+// meaning tells values apart that compare alike, but have different types in an answer.
+type meaning uint8
+
+const (
+	meansDuration meaning = 1 << iota
+	meansCast             // a mere number that was made of a duration, as by a cast
+	meansItem             // a number or a text that was taken from JSON
+)
+
+func (m meaning) includes(some meaning) bool { return m&some != 0 }
+
+// resultDecoders notes how to read each column of the result.
+func (a *analysis) resultDecoders(columns []output) {
+	s := a.statement
+	a.results = make([]decoder, len(columns))
+	for i, column := range columns {
+		name := fmt.Sprintf("the column %.60s", s.columns[i])
+		if a.results[i] = a.decoderOf(column.form, name); a.conn.run.TypedExpressions {
+			a.keepTypes(&a.results[i], column.form, name)
+		}
+		if kind := a.results[i].kind; kind != lang.KNull {
+			s.kinds[i] = kind
+		}
+	}
+}
+
+func (a *analysis) decoderOf(f form, name string) decoder {
+	d := decoder{
+		kind:        f.resultKind(),
+		isPlainText: f.has(fromString) && !f.has(anyTime|fromUint|fromJSON),
+		mayBePadded: a.mayBePadded(f),
+	}
+	if f.has(fromDecimal) {
+		d.decimal = new(f.toDecimal(name))
+		a.detours = a.detours || f.has(fromParam)
+	}
+	return d
+}
+
+// resultKind returns the type of a result's column if SQLite has it as mere text, or else KNull.
+func (f form) resultKind() lang.Kind {
+	switch {
+	case f.has(fromDecimal) && f.only(fromDecimal|fromNumber|fromNumberLiteral|fromParam):
+		return lang.KDecimal
+	case f.has(fromDay) && f.only(fromDay|fromDate) && f.layout == dayLayout:
+		return lang.KDate
+	}
+	return lang.KNull
+}
+
+// keepTypes lets a decoder restore bools, durations and documents. It refuses a mix in which that would be a guess.
+func (a *analysis) keepTypes(d *decoder, f form, name string) {
+	if first, second := f.lookalikes(); first != "" {
+		a.fail(invalid("%s mixes %s and %s, which can't be told apart in SQL: write cast(x as text) for both, or give each its own column", name, first, second))
+	}
+	isDuration := f.includes(meansDuration)
+	switch {
+	case f.has(fromBool):
+		d.ofNumbers = lang.KBool
+	case isDuration:
+		d.ofNumbers = lang.KDuration
+	}
+	switch {
+	case f.document:
+		d.ofText = lang.KJSON
+	case isDuration && f.only(fromDuration|anyGiven): // as in coalesce(took, '0s')
+		d.ofText = lang.KDuration
+	}
+	switch {
+	case f.has(fromBool) && f.only(fromBool|anyGiven), isDuration && f.only(fromDuration|anyGiven):
+		d.kind = d.ofNumbers
+	case f.document && f.only(fromJSON|anyGiven):
+		d.kind = lang.KJSON
+	}
+	d.isPlainText = d.isPlainText || f.has(fromTimeText) && !f.has(fromJSON) // a cast has made text of the timestamps
+	d.hasTimestamps = f.has(fromTimestamp)
+}
+
+// lookalikes names two of the form's types that SQLite stores alike, if it has such.
+func (f form) lookalikes() (first, second string) {
+	hasItems := f.includes(meansItem)
+	hasNumbers := f.has(fromNumber|fromUint|fromDecimal|fromEpoch) || f.includes(meansCast)
+	hasStrings := f.has(fromString)
+	hasTimestamps := f.has(fromTimestamp) && !f.has(fromTimeText)
+	for _, mix := range []struct {
+		first, second string
+		isPresent     bool
+	}{
+		{"bools", "durations", f.has(fromBool) && f.includes(meansDuration)},
+		{"bools", "numbers", f.has(fromBool) && (hasNumbers || hasItems)},
+		{"durations", "numbers", f.includes(meansDuration) && (hasNumbers || hasItems)},
+		{"json", "other text", f.document && (hasItems || f.has(fromString|anyTime|fromUint|fromDecimal|fromDigits))},
+		{"timestamps", "strings", hasTimestamps && hasStrings},
+		{"uints", "strings", f.has(fromUint) && hasStrings},
+	} {
+		if mix.isPresent {
+			return mix.first, mix.second
+		}
+	}
+	return "", ""
+}
+
+// resultDecoder returns the decoder of a column. It is zero if the analysis has found other columns than SQLite.
+func (s *statement) resultDecoder(column int) *decoder {
+	if column < len(s.results) {
+		return &s.results[column]
+	}
+	return &decoder{}
+}
+
+// read returns a value that isn't null, and its type. It tries kind first, unless that is KNull.
+// If the value is infinite, the type is KNull.
+func (s *statement) read(v sqlite3.Value, kind lang.Kind, d *decoder) (value.Value, lang.Kind, error) {
+	stored := storedKinds[v.Type()]
+	if kind == lang.KNull {
+		kind = s.kindOfValue(v, d)
+	}
+	switch {
+	case stored == lang.KDouble && d.decimal != nil:
+		text, err := d.decimal.decimal(valueOf(v))
+		exact, _ := fromText(lang.KDecimal, []byte(text.Str()))
+		return exact, lang.KDecimal, err
+	case stored == lang.KDouble && d.ofNumbers == lang.KDuration && math.Abs(v.Float()) < math.MaxInt64: // as in avg(took)
+		return value.OfDuration(int64(math.Round(v.Float()))), lang.KDuration, nil
+	case stored == lang.KString && d.ofText == lang.KDuration:
+		if duration, ok := parseDuration(v.Text()); ok {
+			return duration, lang.KDuration, nil
+		}
+	}
+	if result, ok := exactly(kind, v); ok {
+		return result, kind, nil
+	}
+	if result, ok := exactly(stored, v); ok { // an expression, or another type in a union
+		return result, stored, nil
+	}
+	return value.Value{}, lang.KNull, nil
+}
+
+// kindOfValue recognizes our types in a column that has no single one.
+func (s *statement) kindOfValue(v sqlite3.Value, d *decoder) lang.Kind {
+	switch {
+	case v.Type() != sqlite3.TEXT:
+		return d.ofNumbers
+	case d.ofText != lang.KNull:
+		return d.ofText
+	case d.isPlainText:
+	case (d.hasTimestamps || s.readsKind(lang.KTimestamp)) && hasTimestampLayout(v.RawText()):
+		return lang.KTimestamp
+	case s.readsKind(lang.KUint) && len(v.RawText()) == uintDigits:
+		return lang.KUint
+	}
+	return lang.KString
+}
+
+// withTypeFunction puts a value and its type into JSON. The adapted statement calls decodingFunction instead,
+// which also takes the number of a decoder.
+const (
+	withTypeFunction = "with_type"
+	decodingFunction = "with type"
+)
+
+func (a *analysis) withType(e *ast.FuncCall, o operand) {
+	name := a.nameOf(o)
+	d := a.decoderOf(o.form, name)
+	a.keepTypes(&d, o.form, name)
+	if o.origin == fromUint {
+		d.kind = lang.KUint
+	}
+	a.edits.replace(e.Name, " "+sqlite3.QuoteIdentifier(decodingFunction))
+	a.edits.wrap(e.Args[0], "", fmt.Sprintf(", %d", len(a.decoders)))
+	a.decoders = append(a.decoders, d)
+}
+
+func (c *conn) withType(ctx sqlite3.Context, args ...sqlite3.Value) {
+	if args[0].Type() == sqlite3.NULL {
+		return
+	}
+	s, d := c.run.statement, &decoder{}
+	if len(args) > 1 {
+		d = &s.decoders[args[1].Int()]
+	}
+	v, kind, err := s.read(args[0], d.kind, d)
+	if err == nil && kind == lang.KNull {
+		err = failed("the value for %s is infinite, which JSON can't express", withTypeFunction)
+	}
+	if c.run.fail(err) != nil {
+		ctx.ResultError(sqlite3.INTERRUPT)
+		return
+	}
+	text := fmt.Appendf(nil, `{"type":%q,"value":`, sqlTypes[kind].name)
+	text = append(value.AppendJSON(text, v), '}')
+	if c.run.charge(uint64(len(text)/copiedPerCost)) != nil {
+		ctx.ResultError(sqlite3.INTERRUPT)
+		return
+	}
+	ctx.ResultRawText(text)
+}

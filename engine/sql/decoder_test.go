@@ -1,0 +1,159 @@
+package sql
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const everyType = `# ordered
+tables:
+  t:
+    key: [id]
+    columns:
+      id: {type: int}
+      flag: {type: bool, optional: true}
+      took: {type: duration, optional: true}
+      doc: {type: json, optional: true}
+      at: {type: timestamp, optional: true}
+      big: {type: uint, optional: true}
+      note: {type: string, optional: true}
+      raw: {type: bytes, optional: true}
+      day: {type: date, optional: true}
+      price: {type: decimal, scale: 2, optional: true}`
+
+func groupOfEveryType(t *testing.T) *group {
+	g := newGroup(t, everyType)
+	g.write("execute", `insert into t values
+		(1, true, '90s', '{"a": [1]}', '2026-03-01T12:00:00Z', '9223372036854775808', '2026-01-01T00:00:00.000000000Z', x'01', '2026-03-01', 1.50),
+		(2, null, '1ns', null, null, null, null, null, null, null)`)
+	return g
+}
+
+// typed returns the type and the values of a statement's first column, with typed expressions.
+func (g *group) typed(text string) string {
+	lines, columns, err := g.query(&Request{Text: text}, Options{TypedExpressions: true})
+	if err != nil {
+		return err.Error()
+	}
+	return columns[0].Type + " " + strings.Join(lines, " ")
+}
+
+func TestTypedExpressionsKeepTheirTypes(t *testing.T) {
+	g := groupOfEveryType(t)
+	for text, want := range map[string]string{
+		"select max(took) from t":                                   `duration ["90s"]`,
+		"select max(took) from t where id = 0":                      `duration [null]`,
+		"select sum(took) + '1s' from t":                            `duration ["91.000000001s"]`,
+		"select avg(took) from t":                                   `duration ["45.000000001s"]`,
+		"select took * 1.5 from t where id = 1":                     `duration ["135s"]`,
+		"select took / 1e9 from t where id = 1":                     `double [90]`,
+		"select cast(took as integer) + 1 from t":                   `int [90000000001] [2]`,
+		"select coalesce(null, '1h', took) from t":                  `duration ["3600s"] ["3600s"]`,
+		"select coalesce(flag, false) from t":                       `bool [true] [false]`,
+		"select coalesce(flag, 'unknown') from t":                   `any [true] ["unknown"]`,
+		"select sum(flag) from t":                                   `int [1]`,
+		"select coalesce(doc, '{}') from t":                         `json [{"a":[1]}] [{}]`,
+		"select doc -> 'a' from t":                                  `json [[1]] [null]`,
+		"select doc ->> 'a' from t":                                 `string ["[1]"] [null]`,
+		"select took from t union select took from t order by 1":    `duration ["0.000000001s"] ["90s"]`,
+		"select doc from t where flag union all select took from t": `any [{"a":[1]}] ["90s"] ["0.000000001s"]`,
+		"select timestamp('2026-03-01')":                            `timestamp ["2026-03-01T00:00:00Z"]`,
+
+		"with recursive r(d, n) as (select took, 0 from t where flag union all select d + d, n + 1 from r where n < 1) select d from r": `duration ["90s"] ["180s"]`,
+		"select cast(at as text) from t where flag union all select cast(note as text) from t where flag":                               `string ["2026-03-01T12:00:00.000000000Z"] ["2026-01-01T00:00:00.000000000Z"]`,
+	} {
+		if got := g.typed(text); got != want {
+			t.Errorf("%s gives %s, want %s", text, got, want)
+		}
+	}
+	if lines, _, _ := g.query(&Request{Text: "select max(took) from t"}, Options{}); fmt.Sprint(lines) != "[[90000000000]]" {
+		t.Errorf("the statement gives %s without the option", lines)
+	}
+}
+
+// A mix has the values of its two columns, unless it is refused. The remedy of the refusal works.
+func TestTypedExpressionsNeverGuess(t *testing.T) {
+	g := groupOfEveryType(t)
+	columns := strings.Fields("id flag took doc at big note raw day doc->>'a'")
+	columns = append(columns, "cast(took as int)")
+	alone := func(column string) string {
+		_, values, _ := strings.Cut(g.typed("select "+column+" from t where flag"), " ")
+		return values
+	}
+	for _, first := range columns {
+		for _, second := range columns {
+			const union = "select %s from t where flag union all select %s from t where flag"
+			got := g.typed(fmt.Sprintf(union, first, second))
+			if !strings.Contains(got, "can't be told apart") {
+				if want := alone(first) + " " + alone(second); !strings.HasSuffix(got, " "+want) {
+					t.Errorf("%s and %s give %s, want %s", first, second, got, want)
+				}
+				continue
+			}
+			if first == second {
+				t.Errorf("%s is refused beside itself", first)
+			}
+			if got := g.typed(fmt.Sprintf(union, "cast("+first+" as text)", "cast("+second+" as text)")); !strings.HasPrefix(got, "string ") {
+				t.Errorf("the texts of %s and %s give %s", first, second, got)
+			}
+		}
+	}
+}
+
+func TestWithTypeHasWhatAColumnOfTheResultWouldHave(t *testing.T) {
+	g := groupOfEveryType(t)
+	for _, column := range strings.Fields("id flag took doc at big note raw day price") {
+		for _, e := range []string{column, "coalesce(null, " + column + ")", "max(" + column + ")"} {
+			kind, list, _ := strings.Cut(g.typed("select "+e+" from t where flag"), " ")
+			want := fmt.Sprintf(`{"type":%q,"value":%s}`, kind, list[1:len(list)-1])
+			lines, _, err := g.query(&Request{Text: "select with_type(" + e + ") from t where flag"}, Options{})
+			if !slices.Equal(lines, []string{"[" + jsonOf(want) + "]"}) {
+				t.Errorf("with_type(%s) gives %s, %v; want %s", e, lines, err, want)
+			}
+		}
+	}
+}
+
+func TestAStringStaysAsItIsBesideTimestamps(t *testing.T) {
+	lines, _, err := groupOfEveryType(t).query(&Request{Text: "select coalesce(note, 'x') from t where at is not null"}, Options{})
+	if fmt.Sprint(lines) != `[["2026-01-01T00:00:00.000000000Z"]]` {
+		t.Errorf("got %s, %v", lines, err)
+	}
+}
+
+func TestNoTextGetsTheLeadingZeroOfAUint(t *testing.T) {
+	const digits = "9223372036854775808"
+	g := groupOfEveryType(t)
+	places := []string{"# || ''", "cast(# as text)", "cast(# as blob)", "# like '9%'", "# -> '$'", "group_concat(distinct #)", "printf('%s', #)"}
+	for _, name := range allowedFunctions {
+		if !slices.Contains(paddedFunctions, name) && !strings.HasPrefix(name, "random") && !strings.Contains(name, ">") && name != withTypeFunction {
+			places = append(places, name+"(#)", name+"(#, '$')", name+"('9', #)", name+"(#, 1, 2)")
+		}
+	}
+	run := func(place, operand string) string {
+		text := "select " + strings.ReplaceAll(place, "#", operand) + " as v from t where flag"
+		if operand == "?" {
+			text += " @ [" + digits + "]"
+		}
+		return g.write("execute", text)
+	}
+	for _, place := range places {
+		want := run(place, "(substr(note, 1, 0) || '"+digits+"')")
+		for _, operand := range []string{"big", "coalesce(big, 'x')", "coalesce(big, note)", "(select max(big) from t)", "?"} {
+			if got := run(place, operand); got != want && strings.Contains(want, `"rows"`) {
+				t.Errorf("%s with %s gives %s, want %s", place, operand, got, want)
+			}
+		}
+	}
+	for _, text := range []string{
+		"update t set note = big where flag returning note",
+		"update t set note = ? where id = 1 returning note @ [" + digits + "]",
+		"insert into t (id, big) values (1, '" + digits + "') on conflict do update set note = excluded.big returning note",
+	} {
+		if got := g.write("execute", text); !strings.Contains(got, `[["`+digits+`"]]`) {
+			t.Errorf("%s gives %s", text, got)
+		}
+	}
+}
