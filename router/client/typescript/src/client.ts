@@ -48,6 +48,11 @@ export interface ClientOptions {
   /** Compresses large bodies and asks for compressed answers. Nodes of earlier versions refuse such bodies. */
   compression?: "gzip";
   /**
+   * Makes bools, durations and json keep their types in the expressions and unions of SQL, such as max(took). A column
+   * that mixes types which SQL can't tell apart is then refused. Nodes of earlier versions ignore it.
+   */
+  typedExpressions?: boolean;
+  /**
    * Whether concurrent transactions, and concurrent reads, share requests. By default they do, unless fetch is given,
    * or the global fetch or node:http is patched. Set it to true only if such code treats all callers alike: it sees a
    * batch as one request, so it can't add each caller's credentials.
@@ -68,6 +73,7 @@ const tuningNames = [
   "shortcutPatience",
   "headers",
   "compression",
+  "typedExpressions",
   "batches",
   "onRetry",
   "fetch",
@@ -109,12 +115,13 @@ export class Client {
     if (!options?.servers?.length)
       throw new TypeError('name at least one node: new Client({ servers: ["127.0.0.1:7400"] })');
     check(options, tuningNames, "servers", "token", "shareToken", "tls");
-    const { servers, tls, compression, batches } = options;
+    const { servers, tls, compression, batches, typedExpressions = false } = options;
     check(tls ?? {}, ["ca", "cert", "key"]);
     if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
     if (compression !== undefined && compression !== "gzip") throw new TypeError('the only compression is "gzip"');
     if (batches !== undefined && typeof batches !== "boolean")
       throw new TypeError("the option batches must be true or false");
+    if (typeof typedExpressions !== "boolean") throw new TypeError("the option typedExpressions must be true or false");
     const urls = baseUrls(servers, tls ? "https" : "http");
     const nearby = [...new Set(baseUrls(options.nearby || [], tls ? "https" : "http"))];
     const stranger = nearby.find((server) => !urls.includes(server));
@@ -124,7 +131,7 @@ export class Client {
       );
     }
     const transport = options.fetch ? new FetchTransport(tls, options.fetch) : this.createTransport(tls);
-    const wire = new Wire(transport, compression !== undefined);
+    const wire = new Wire(transport, compression !== undefined, typedExpressions);
     const patience = {
       timeout: options.timeout ?? 30_000,
       attemptTimeout: options.attemptTimeout ?? 5000,

@@ -46,4 +46,8 @@ export class Connection {
   mayChangeCaller(): boolean {
     return Group.mayChangeCaller(this.group);
   }
+
+  hasTypedExpressions(): boolean {
+    return Group.hasTypedExpressions(this.group);
+  }
 }

@@ -99,6 +99,11 @@ export class Group {
     return group.#channels.varies;
   }
 
+  /** Reports whether the group's client has the option typedExpressions. */
+  static hasTypedExpressions(group: Group): boolean {
+    return group.#channels.cluster.wire.typedExpressions;
+  }
+
   /** Calls a procedure of the schema as a transaction. */
   call<T = unknown>(procedure: string, params?: object, options: TransactOptions = {}): Promise<Outcome<T>> {
     return this.transact({ procedure, params }, options);

@@ -26,3 +26,8 @@ export function merged(...sources: (HeaderValues | undefined)[]): Record<string,
   }
   return headers;
 }
+
+/** Adds to the header Prefer. The names of the headers must be in lower case. */
+export function withPreference(headers: HeaderValues, preference: string): HeaderValues {
+  return { ...headers, prefer: headers.prefer ? `${headers.prefer}, ${preference}` : preference };
+}

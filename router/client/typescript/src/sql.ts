@@ -58,7 +58,8 @@ export interface SqlStream<T> extends AsyncIterable<T> {
 function callOf(path: string, statement: string, params: SqlParams | undefined, options: SqlOptions): Call {
   check(options, readNames, "explain", "arrays");
   const query = { ...readQuery(options), explain: options.explain };
-  return { method: "POST", path, query, body: stringify({ sql: statement, params }), long: true, valid: hasRevision };
+  const body = stringify({ sql: statement, params });
+  return { method: "POST", path, query, body, sql: true, long: true, valid: hasRevision };
 }
 
 export function textTypes(params: SqlParams | undefined): unknown {
@@ -129,7 +130,7 @@ export async function execute<T>(
   check(options, writeNames, "arrays");
   const { id, body } = identified(document, options.id);
   const path = pathOf("groups", group, "execute");
-  const call = { method: "POST", path, body, id, group, write: true, valid: isOutcome };
+  const call = { method: "POST", path, body, id, group, sql: true, write: true, valid: isOutcome };
   const outcome = await channel.json<Outcome<RawResult[]>>(call, options);
   try {
     return { ...outcome, result: outcome.result.map((result) => statementResult<T>(result, options)) };

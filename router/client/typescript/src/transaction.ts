@@ -96,7 +96,7 @@ class Sender {
   #call(route: string, members: object, statements: readonly string[]) {
     const head = stringify({ id: this.id, ...members }).slice(0, -1);
     const body = `${head},"statements":[${statements.join()}]}`;
-    return { method: "POST", path: pathOf("groups", this.group, route), body, group: this.group };
+    return { method: "POST", path: pathOf("groups", this.group, route), body, group: this.group, sql: true };
   }
 }
 

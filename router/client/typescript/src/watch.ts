@@ -202,6 +202,7 @@ export class Watches {
       body: bodyOf(watchers, !renewing && !outage.error),
       retryBody: bodyOf(watchers, false),
       onFailure: (error: unknown, failure: LockstepError) => outage.note(error, failure),
+      sql: true,
       wait,
       resumed: this.#revision !== undefined,
       valid: (body: Record<string, unknown>) =>

@@ -1,6 +1,6 @@
 import type { Caller } from "./caller.js";
 import { LockstepError, problemOf, settled } from "./errors.js";
-import { merged } from "./headers.js";
+import { merged, withPreference } from "./headers.js";
 import { escaped, type Query } from "./options.js";
 import { Reply, type Whole } from "./reply.js";
 import { now, Scope } from "./time.js";
@@ -19,6 +19,8 @@ export interface Request {
   headers?: Record<string, string>;
   /** An unanswered attempt may have changed something. */
   write?: boolean;
+  /** The answer may have results of SQL. */
+  sql?: boolean;
   /** The route that takes this request as a line of a batch. */
   batchPath?: string;
   /** The members of a read's line that stand for its URL and body. Without them, a read joins no batch. */
@@ -71,6 +73,7 @@ export class Wire {
   constructor(
     private readonly transport: Transport,
     private readonly compression: boolean,
+    readonly typedExpressions: boolean,
   ) {}
 
   /** Mistakes of the caller show here, where they can't be taken for a broken connection. */
@@ -93,6 +96,7 @@ export class Wire {
     const { method, path, query, body, line, write = false } = request;
     let headers = body === undefined ? noHeaders : plainHeaders;
     if (caller.headers || request.headers) headers = merged(headers, caller.headers, request.headers);
+    if (request.sql && this.typedExpressions) headers = withPreference(headers, "expressions=typed");
     return { caller, method, target: query ? targetOf(path, query) : path, write, headers, body, line };
   }
 
