@@ -213,7 +213,7 @@ func (a *Attempt) Delete(table string, key ...any) {
 // Step adds any step of the language. v is encoded as JSON, for example map[string]any{"require":
 // map[string]any{"expr": "…"}}. Expressions refer to values by the result of Param.
 func (a *Attempt) Step(v any) {
-	doc, err := json.Marshal(v)
+	doc, err := marshal(v)
 	if err != nil {
 		a.fail(fmt.Errorf("client: writing a step: %w", err))
 		return

@@ -63,7 +63,7 @@ func paramOf(v any) (kind string, plain any, err error) {
 		}
 		return kind, text, nil
 	}
-	doc, err := json.Marshal(v)
+	doc, err := marshal(v)
 	if err != nil {
 		return "", nil, fmt.Errorf("client: writing a param: %w", err)
 	}

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
-	"time"
 )
 
 // Statement is an SQL statement with either positional or named parameters.
@@ -164,26 +163,9 @@ func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 type sqlParam struct{ value any }
 
 func (p sqlParam) MarshalJSON() ([]byte, error) {
-	text, err := json.Marshal(withWritableZone(p.value))
+	text, err := marshal(p.value)
 	if reflect.Indirect(reflect.ValueOf(p.value)).CanFloat() && !bytes.ContainsAny(text, `.e"`) {
 		text = append(text, ".0"...)
 	}
 	return text, err
-}
-
-// withWritableZone moves a time to UTC if RFC 3339 can't express it in its own zone. The offsets of most
-// zones once had seconds, which encoding/json drops, so that the text means another instant.
-func withWritableZone(param any) any {
-	t, isTime := param.(time.Time)
-	if pointer, ok := param.(*time.Time); ok && pointer != nil {
-		t, isTime = *pointer, true
-	}
-	if !isTime {
-		return param
-	}
-	_, offsetSeconds := t.Zone()
-	if offsetSeconds%60 != 0 || t.Year() < 1 || t.Year() > 9999 {
-		return t.UTC()
-	}
-	return t
 }

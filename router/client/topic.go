@@ -135,7 +135,10 @@ func (c *Client) topicCall(ctx context.Context, r *call, into any) (stdjson.RawM
 // textDurations behaves like encoding/json, but durations are strings such as "30s".
 var textDurations = json.JoinOptions(
 	jsonv1.DefaultOptionsV1(),
-	json.WithMarshalers(json.MarshalFunc(func(d time.Duration) ([]byte, error) { return json.Marshal(durationText(d)) })),
+	json.WithMarshalers(json.JoinMarshalers(
+		exactTimes,
+		json.MarshalFunc(func(d time.Duration) ([]byte, error) { return json.Marshal(durationText(d)) }),
+	)),
 	json.WithUnmarshalers(json.UnmarshalFunc(func(quoted []byte, d *time.Duration) (err error) {
 		var text string
 		if err = json.Unmarshal(quoted, &text); err == nil {
