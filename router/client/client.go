@@ -72,6 +72,11 @@ type Config struct {
 	// none. Nodes of earlier versions refuse compressed bodies.
 	Compression string
 
+	// TypedExpressions makes bools, durations and json keep their types in the expressions and
+	// unions of SQL, such as max(took). A column that mixes types which SQL can't tell apart is then
+	// refused. Nodes of earlier versions ignore it.
+	TypedExpressions bool
+
 	// AddHeaders, if set, is called for each attempt with a context derived from the call's. It
 	// adds headers such as traceparent. An Authorization header wins over Token and the certificate.
 	// The client's other headers take precedence. The first answer decides who is calling: the call

@@ -157,7 +157,7 @@ func executeCall(group string, statements []Statement, b *SQLBatch, id string) (
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the statements' parameters: %w", err)
 	}
-	return &call{method: http.MethodPost, path: groupPath(group, "execute"), body: body, contentType: typeJSON, key: id}, nil
+	return &call{method: http.MethodPost, path: groupPath(group, "execute"), body: body, contentType: typeJSON, sql: true, key: id}, nil
 }
 
 // withoutExecute explains the answer of a node that lacks the route.

@@ -321,7 +321,7 @@ func (tx *Tx) send(ctx context.Context, doc functionRequest) (*Outcome, error) {
 func (tx *Tx) newCall(route string, doc functionRequest) *call {
 	doc.ID = tx.id
 	body, _ := json.Marshal(doc) // it has only text and valid JSON
-	return &call{method: http.MethodPost, path: groupPath(tx.group, route), body: body, contentType: typeJSON, group: tx.group, id: tx.id}
+	return &call{method: http.MethodPost, path: groupPath(tx.group, route), body: body, contentType: typeJSON, sql: true, group: tx.group, id: tx.id}
 }
 
 func (tx *Tx) asCaller(ctx context.Context) context.Context {

@@ -39,6 +39,7 @@ type call struct {
 	header      http.Header
 	body        []byte
 	contentType string
+	sql         bool        // the answer may have results of SQL
 	added       http.Header // what Config.AddHeaders has returned for this attempt; nil: it wasn't asked yet
 
 	authorization string // that of the last attempt, if it came from Config.AddHeaders
@@ -410,6 +411,9 @@ func (c *Client) request(ctx context.Context, server string, r *call) (*http.Req
 	}
 	for name, values := range r.header {
 		req.Header[name] = values
+	}
+	if r.sql && c.cfg.TypedExpressions {
+		addPreference(req.Header, "expressions=typed")
 	}
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)

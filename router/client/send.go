@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 )
 
 // newRequest returns an attempt of r, with the headers that all requests have.
@@ -33,6 +35,12 @@ func (c *Client) newRequest(ctx context.Context, r *call, target string, body io
 	}
 	c.authorize(req)
 	return req, nil
+}
+
+// addPreference joins all preferences in one line, because a node reads only the first.
+func addPreference(h http.Header, preference string) {
+	all := slices.Concat(h.Values("Prefer"), []string{preference})
+	h.Set("Prefer", strings.Join(all, ", "))
 }
 
 // send sends a request once. The body of the response is decompressed. All errors name the proxy,

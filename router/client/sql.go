@@ -152,7 +152,7 @@ func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 	}
 	q := o.values()
 	setFlag(q, "explain", o.Explain)
-	request := &call{method: http.MethodPost, path: groupPath(group, "sql"), query: q, header: http.Header{}, body: body, contentType: typeJSON, long: true}
+	request := &call{method: http.MethodPost, path: groupPath(group, "sql"), query: q, header: http.Header{}, body: body, contentType: typeJSON, sql: true, long: true}
 	if o.SchemaOrder {
 		request.header.Set("Prefer", "order=written")
 	}

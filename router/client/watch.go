@@ -130,7 +130,7 @@ func (c *Client) awaitChange(ctx context.Context, group string, o WatchOptions, 
 }
 
 func (c *Client) pollWatch(ctx context.Context, group string, o WatchOptions, body []byte, revision uint64) (got watchAnswer, err error) {
-	r := &call{method: http.MethodPost, path: groupPath(group, "watch"), body: body, contentType: typeJSON, wait: cmp.Or(o.Wait, defaultWatchWait)}
+	r := &call{method: http.MethodPost, path: groupPath(group, "watch"), body: body, contentType: typeJSON, sql: true, wait: cmp.Or(o.Wait, defaultWatchWait)}
 	if r.query = (url.Values{"timeout": {seconds(r.wait)}}); revision > 0 {
 		r.query.Set("min_revision", strconv.FormatUint(revision, 10))
 	}
