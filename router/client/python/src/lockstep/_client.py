@@ -53,6 +53,7 @@ class BaseClient:
         user_agent: str = "lockstep-client-python",
         on_retry: Callable[[str, Exception], object] | None = None,
         batches: bool = True,
+        typed_expressions: bool = False,
     ) -> None:
         """Check the configuration and read the certificates. Don't connect yet.
 
@@ -74,6 +75,9 @@ class BaseClient:
             user_agent: The name of the program.
             on_retry: Gets the server and the error of each attempt that will be repeated.
             batches: Whether concurrent transactions, and concurrent reads, may share a request.
+            typed_expressions: Whether bools, durations and json keep their types in the expressions
+                and unions of SQL, such as max(took). A column that mixes types which SQL can't
+                tell apart is then refused. Earlier nodes ignore it.
         """
         context = _context(ca, cert, key, tls)
         listed = servers.split(",") if isinstance(servers, str) else servers
@@ -99,6 +103,7 @@ class BaseClient:
             on_retry,
             batches=batches,
             nearby=_places(nearby or (), routes, scheme),
+            typed_expressions=typed_expressions,
         )
         self._core = Core(type(self)._runtime(), settings)
 

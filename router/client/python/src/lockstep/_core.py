@@ -72,7 +72,7 @@ class Core:
         self.usual = _Usual()
         self.shortcut_patience = SHORTCUT_PATIENCE
         self._settings = settings
-        self._head = partial(request_head, settings.compression)
+        self._head = partial(request_head, settings)
         self._primaries = Primaries()
         self._nearby = Nearby(settings.nearby)
         self._by_authority: dict[str, int] = {}

@@ -135,6 +135,7 @@ class AsyncGroup:
         try:
             if "statements" in document:  # they have their own route, which batches lack
                 request.path = self._path("execute")
+                request.sql = True
                 return outcome_of(await self._core.json(request, "status", timeout), shape)
             return outcome_of(await self._core.transact(request, timeout), shape)
         except LockstepError as error:

@@ -10,7 +10,10 @@ from urllib.parse import quote, urlencode
 from ._address import Route
 from ._http import head
 from ._retry import JSON, Request
+from ._settings import Settings
 from ._values import key_parts, present, url_text
+
+_TYPED = "expressions=typed"
 
 _trace: ContextVar[Mapping[str, str] | None] = ContextVar("lockstep_trace", default=None)
 
@@ -33,13 +36,13 @@ def with_trace(given: Mapping[str, str]) -> Mapping[str, str]:
 
 
 def request_head(
-    compression: bool,
+    settings: Settings,
     route: Route,
     request: Request,
     given: Mapping[str, str],
     extra: Mapping[str, str],
 ) -> bytes:
-    own = {"Accept-Encoding": "gzip" if compression else "identity"}
+    own = {"Accept-Encoding": "gzip" if settings.compression else "identity"}
     if request.body is not None:
         own["Content-Type"] = JSON
     framing = {"Host": route.server.authority}
@@ -56,6 +59,9 @@ def request_head(
     headers = {name.title(): value for layer in layers for name, value in layer.items()}
     if not headers.get("Authorization", "none").strip():
         headers["Authorization"] = "Bearer"  # or the client's certificate would count
+    if request.sql and settings.typed_expressions:
+        others = headers.get("Prefer")
+        headers["Prefer"] = f"{others}, {_TYPED}" if others else _TYPED
     return head(request.method, target, headers)
 
 

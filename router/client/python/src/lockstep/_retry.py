@@ -48,6 +48,7 @@ class Request:
     id: str | None = None
     write: bool = False  # an unanswered attempt may have changed something
     long: bool = False  # one attempt may take all the remaining time
+    sql: bool = False  # the answer may have results of SQL
     resumed: bool = False  # the addresses have worked, so refused connections are an outage
     wait: float = 0.0  # how long the server may hold the request on purpose
     exceeded: int = 0  # answers that the time of an attempt was too short

@@ -21,3 +21,4 @@ class Settings:
     on_retry: Callable[[str, Exception], object] | None
     batches: bool
     nearby: Sequence[int]  # indexes of routes
+    typed_expressions: bool

@@ -94,7 +94,7 @@ def statement(
 ) -> Request:
     query = {**read_query(read), "explain": explain or None}
     body = encode(sql_document(sql, params))
-    return Request("POST", path("groups", group, "sql"), query, body, long=True)
+    return Request("POST", path("groups", group, "sql"), query, body, long=True, sql=True)
 
 
 def transaction_of(statements: Sequence[Statement]) -> Document:

@@ -72,7 +72,8 @@ class _Sender:
     def _request(self, route: str, members: dict[str, Any], statements: list[bytes]) -> Request:
         head = encode(present({"id": self.id, **members}))[:-1]
         body = b'%s,"statements":[%s]}' % (head, b",".join(statements))
-        return Request("POST", path("groups", self.group, route), {}, body, group=self.group)
+        target = path("groups", self.group, route)
+        return Request("POST", target, {}, body, group=self.group, sql=True)
 
 
 def _is_about_statement(error: BaseException) -> bool:

@@ -117,7 +117,7 @@ class _Poll:
     async def _ask(self, known: str | None) -> Document:
         query = {"timeout": f"{_WAIT}s", "min_revision": self._revision}
         body = encode({"queries": [{**self._query, "hash": known} if known else self._query]})
-        request = Request("POST", self._path, query, body, wait=_WAIT, needs="results")
+        request = Request("POST", self._path, query, body, wait=_WAIT, needs="results", sql=True)
         request.resumed = self._hash is not None
         response = await self._core.send(request, self._core.deadline(None, _WAIT))
         self.server, self._revision = response.server, response.json["revision"]
