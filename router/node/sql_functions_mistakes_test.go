@@ -141,3 +141,23 @@ func TestSlowTheFirstFunctionsOfAClusterShareOneKey(t *testing.T) {
 		}
 	})
 }
+
+func TestACommitSaysThatItsCallerHasLostARight(t *testing.T) {
+	t.Parallel()
+	m, admin := guardedNode(t, engine.NewestFormat, functionSchema)
+	m.answers(admin, "PUT", "/v1/roles/clerk", `{role: clerk, group: g, write: [t]}`, 201)
+	ann := newFunctionUser(t, "g", m.grant(admin, "ann", "clerk"), nil, m)
+	tx := ann.client.Begin(t.Context(), "g", "")
+	if got := ask(t.Context(), tx, "insert into t values (1, 0)"); got != "1" {
+		t.Fatalf("got %s", got)
+	}
+	m.answers(admin, "PUT", "/v1/roles/clerk", `{role: clerk, group: g, read: [t]}`, 200)
+
+	_, err := tx.Commit(t.Context())
+	const advice = "; the caller's rights or a limit no longer allow the statements: run them again to see which one fails"
+	if !client.HasCode(err, "results_changed") || !strings.Contains(err.Error(), advice) {
+		t.Errorf("got %v", err)
+	}
+	ann.play(`1: select id from t => []
+		1: insert into t values (1, 0) => forbidden`)
+}
