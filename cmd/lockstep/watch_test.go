@@ -41,6 +41,15 @@ func TestWatchShowsEachResult(t *testing.T) {
 	}
 }
 
+func TestWatchAsksForTypedExpressions(t *testing.T) {
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		refusal(w, http.StatusNotFound, "unknown_group", "it prefers "+r.Header.Get("Prefer"))
+	})
+	var out bytes.Buffer
+	execute(strings.Fields("sql bank select(70) --watch --typed-expressions --server "+s.URL), strings.NewReader(""), &out, &out)
+	wantParts(t, out.String(), "it prefers expressions=typed")
+}
+
 // watchBoth runs query --watch and sql --watch until they fail. It returns what each has printed.
 func watchBoth(t *testing.T, serve func(w http.ResponseWriter, r *http.Request, request int64), more ...string) (outputs []string) {
 	for _, command := range []string{"query bank balance", "sql bank select(70)"} {

@@ -32,6 +32,8 @@ type Connection struct {
 	hurried          bool
 	// Follows makes the client say on standard error that it waits through an outage.
 	Follows bool
+	// TypedExpressions is as in client.Config.
+	TypedExpressions bool
 
 	command     *cobra.Command // gets the warnings
 	contextName string         // in --context
@@ -96,6 +98,7 @@ func (c *Connection) Client() (*client.Client, error) {
 		return nil, err
 	}
 	cfg := client.Config{Nearby: SplitList(c.nearby), Timeout: c.Timeout, UserAgent: "lockstep/" + version.String(), QuorumPatience: c.quorumPatience}
+	cfg.TypedExpressions = c.TypedExpressions
 	source, servers := c.givenServers()
 	switch {
 	case c.servers != "" || os.Getenv("LOCKSTEP_SERVER") != "":

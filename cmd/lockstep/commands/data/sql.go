@@ -144,6 +144,7 @@ and the column _group says which one returned a row.
 	c.Flags().Uint64Var(&s.options.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
 	c.Flags().DurationVar(&s.options.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
 	c.Flags().BoolVar(&s.options.Explain, "explain", false, "show the plan instead of running the statement")
+	c.Flags().BoolVar(&conn.TypedExpressions, "typed-expressions", false, "keep the types of bools, durations and json in expressions and unions")
 	c.Flags().BoolVar(&s.writes.allowed, "write", false, "allow INSERT, UPDATE, DELETE and BEGIN … COMMIT")
 	c.Flags().BoolVar(&s.writes.dryRun, "dry-run", false, "with --write: write nothing, and show the rows that would change")
 	c.Flags().StringVar(&s.writes.id, "id", "", "with --write: the transaction's id, 1 to 255 printable characters (default: a new one)")
