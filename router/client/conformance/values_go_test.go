@@ -22,12 +22,13 @@ func checkValuesInGo(t *testing.T, plan valuesPlan) (differences []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := client.New(client.Config{Servers: []string{plan.Server}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	typed := valuesClient(t, client.Config{Servers: []string{plan.Server}, TypedExpressions: true})
+	untyped := valuesClient(t, client.Config{Servers: []string{plan.Server}})
 	for _, check := range plan.Checks {
+		c := typed
+		if check.Untyped {
+			c = untyped
+		}
 		statement := client.Statement{SQL: check.SQL}
 		for _, value := range check.Params {
 			param := nativeValue(t, value)
@@ -37,7 +38,14 @@ func checkValuesInGo(t *testing.T, plan valuesPlan) (differences []string) {
 			statement.Params = append(statement.Params, param)
 		}
 		into := reflect.New(rowsFor(t, check.Want))
-		if err := runInGo(t.Context(), c, plan.Group, check.Call, statement, into.Interface()); err != nil {
+		err := runInGo(t.Context(), c, plan.Group, check.Call, statement, into.Interface())
+		if check.Refusal != "" {
+			if err == nil || !strings.Contains(err.Error(), check.Refusal) {
+				differences = append(differences, fmt.Sprintf("%s: got the error %v, want %q", check.SQL, err, check.Refusal))
+			}
+			continue
+		}
+		if err != nil {
 			differences = append(differences, fmt.Sprintf("%s: %v", check.SQL, err))
 			continue
 		}
@@ -57,6 +65,15 @@ func checkValuesInGo(t *testing.T, plan valuesPlan) (differences []string) {
 		}
 	}
 	return differences
+}
+
+func valuesClient(t *testing.T, cfg client.Config) *client.Client {
+	c, err := client.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
 }
 
 // rowsFor returns the type []struct{ V *T } for these values.

@@ -26,7 +26,6 @@ type typedValue struct {
 type valueColumn struct {
 	typeName string
 	values   []typedValue
-	where    string // selects their rows, if the table has others too
 }
 
 // decimalScale leaves 20 of a decimal's 38 digits before the point.

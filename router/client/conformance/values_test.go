@@ -42,6 +42,10 @@ type valueCheck struct {
 	SQL    string       `json:"sql"`
 	Params []typedValue `json:"params,omitempty"`
 	Want   []typedValue `json:"want"`
+	// Refusal is a part of the error's text, if the statement must fail.
+	Refusal string `json:"refusal,omitempty"`
+	// Untyped takes a client without the option for typed expressions. All other checks have it.
+	Untyped bool `json:"untyped,omitempty"`
 }
 
 // What a client has written equals itself, and comes back as the same value of the same type in the client's language.
@@ -101,7 +105,17 @@ func inventChecks(t *testing.T, in inventor) (checks []valueCheck) {
 			checks = append(checks, unionChecks(first, second)...)
 		}
 	}
-	return checks
+	return append(checks, optionChecks()...)
+}
+
+// optionChecks expect that an expression keeps its released type unless the client has the option.
+func optionChecks() []valueCheck {
+	const longest = "select max(v) as v from durations"
+	return []valueCheck{
+		{Call: "execute", SQL: "update durations set v = ?", Params: []typedValue{{"duration", "90s"}}, Want: []typedValue{}},
+		{Call: "sql", SQL: longest, Want: []typedValue{{"duration", "90s"}}},
+		{Call: "sql", SQL: longest, Want: []typedValue{{"int", "90000000000"}}, Untyped: true},
+	}
 }
 
 // placeholder returns the SQL for a param, and the value that a program passes for it.
@@ -128,10 +142,10 @@ func writeChecks(column valueColumn) (checks []valueCheck) {
 	insert := fmt.Sprintf("insert into %s (id, v) values %s returning v", table, strings.Join(rows, ", "))
 	for _, call := range []string{"execute", "transaction"} {
 		checks = append(checks,
-			valueCheck{call, "delete from " + table, nil, []typedValue{}},
-			valueCheck{call, insert, params, column.values},
-			valueCheck{"sql", "select v from " + table + " order by id", nil, column.values},
-			valueCheck{call, "update " + table + " set v = v returning v", nil, column.values},
+			valueCheck{Call: call, SQL: "delete from " + table, Want: []typedValue{}},
+			valueCheck{Call: call, SQL: insert, Params: params, Want: column.values},
+			valueCheck{Call: "sql", SQL: "select v from " + table + " order by id", Want: column.values},
+			valueCheck{Call: call, SQL: "update " + table + " set v = v returning v", Want: column.values},
 		)
 	}
 	return checks
@@ -146,7 +160,7 @@ func equalityChecks(column valueColumn) (checks []valueCheck) {
 		}
 		mark, param := placeholder(value)
 		find := fmt.Sprintf("select id as v from %s where v %s %s", tableOf(column.typeName), operator, mark)
-		checks = append(checks, valueCheck{"sql", find, []typedValue{param}, []typedValue{{"int", strconv.Itoa(id)}}})
+		checks = append(checks, valueCheck{Call: "sql", SQL: find, Params: []typedValue{param}, Want: []typedValue{{"int", strconv.Itoa(id)}}})
 	}
 	return checks
 }
@@ -155,72 +169,35 @@ func equalityChecks(column valueColumn) (checks []valueCheck) {
 func expressionChecks(column valueColumn) []valueCheck {
 	table := tableOf(column.typeName)
 	subquery := fmt.Sprintf("select (select b.v from %[1]s b where b.id = a.id) as v from %[1]s a order by id", table)
-	checks := []valueCheck{{"sql", subquery, nil, column.values}}
-
-	column = inSQLForm(column)
+	checks := []valueCheck{{Call: "sql", SQL: subquery, Want: column.values}}
 	for _, statement := range []string{
 		"select coalesce(null, v) as v from %s order by id",
 		"select case when id >= 0 then v end as v from %s order by id",
 		"select max(v) as v from %s group by id order by id",
 	} {
-		checks = append(checks, valueCheck{"sql", fmt.Sprintf(statement, table), nil, column.values})
+		checks = append(checks, valueCheck{Call: "sql", SQL: fmt.Sprintf(statement, table), Want: column.values})
 	}
 	returning := fmt.Sprintf("update %s set v = v returning coalesce(v, v) as v", table)
-	return append(checks, valueCheck{"execute", returning, nil, column.values})
+	return append(checks,
+		valueCheck{Call: "execute", SQL: returning, Want: column.values},
+		valueCheck{Call: "transaction", SQL: returning, Want: column.values},
+	)
 }
 
-// inSQLForm returns what TYPES.md promises for an expression or a union: "bools, durations and json keep their form in SQL".
-func inSQLForm(column valueColumn) valueColumn {
-	var typeName string
-	var convert func(text string) string
-	switch column.typeName {
-	case "bool":
-		typeName = "int"
-		convert = strings.NewReplacer("true", "1", "false", "0").Replace
-	case "duration":
-		typeName = "int"
-		convert = func(text string) string {
-			d, _ := time.ParseDuration(text) // the inventor has written it
-			return strconv.FormatInt(int64(d), 10)
-		}
-	case "json":
-		typeName = "string"
-		convert = func(text string) string { return text }
-	default:
-		return column
-	}
-	converted := valueColumn{typeName: typeName, where: column.where}
-	for _, value := range column.values {
-		if value.Type != "null" {
-			value = typedValue{typeName, convert(value.Text)}
-		}
-		converted.values = append(converted.values, value)
-	}
-	return converted
-}
-
-// withoutStoredTimes leaves out the strings that TYPES.md takes for timestamps in a union with those.
-func withoutStoredTimes(column, other valueColumn) valueColumn {
-	if column.typeName != "string" || other.typeName != "timestamp" {
-		return column
-	}
-	rest := valueColumn{typeName: column.typeName}
-	var ids []string
-	for id, value := range column.values {
-		if !strings.HasSuffix(value.Text, ".000000000Z") {
-			rest.values = append(rest.values, value)
-			ids = append(ids, strconv.Itoa(id))
-		}
-	}
-	rest.where = " where id in (" + strings.Join(ids, ", ") + ")"
-	return rest
+// lookAlikes are the types that SQL can't tell apart from each type, because it has their values in the same form.
+var lookAlikes = map[string][]string{
+	"bool":     {"duration", "int", "uint", "double", "decimal"},
+	"duration": {"int", "uint", "double", "decimal"},
+	"string":   {"timestamp", "uint"},
+	"json":     {"string", "timestamp", "uint", "decimal", "date"},
 }
 
 // unionChecks read two tables in one column.
 func unionChecks(first, second valueColumn) []valueCheck {
-	first, second = withoutStoredTimes(first, second), withoutStoredTimes(second, first)
-	union := fmt.Sprintf("select v from %s%s union all select v from %s%s",
-		tableOf(first.typeName), first.where, tableOf(second.typeName), second.where)
+	union := fmt.Sprintf("select v from %s union all select v from %s", tableOf(first.typeName), tableOf(second.typeName))
+	if slices.Contains(lookAlikes[first.typeName], second.typeName) || slices.Contains(lookAlikes[second.typeName], first.typeName) {
+		return []valueCheck{{Call: "sql", SQL: union, Refusal: "can't be told apart"}}
+	}
 	mixes := func(a, b string) bool {
 		return first.typeName == a && second.typeName == b || first.typeName == b && second.typeName == a
 	}
@@ -229,7 +206,6 @@ func unionChecks(first, second valueColumn) []valueCheck {
 	}
 	isDecimal := mixes("decimal", "int")
 
-	first, second = inSQLForm(first), inSQLForm(second)
 	want := slices.Concat(first.values, second.values)
 	isDouble := mixes("double", "int") && !slices.ContainsFunc(want, isLargeInt)
 	isUint := mixes("int", "uint") && !slices.ContainsFunc(want, func(v typedValue) bool { return strings.HasPrefix(v.Text, "-") })
@@ -246,7 +222,7 @@ func unionChecks(first, second valueColumn) []valueCheck {
 			want[i] = undecoded(value)
 		}
 	}
-	return []valueCheck{{"sql", union, nil, want}}
+	return []valueCheck{{Call: "sql", SQL: union, Want: want}}
 }
 
 // undecoded returns a value as a column of the type any has it: in its JSON form, where a large int is a string.

@@ -56,10 +56,15 @@ def run(group, check):
 
 def differences(group, check):
     sql, wanted = check["sql"], check["want"]
+    refusal = check.get("refusal")
     try:
         rows = run(group, check).rows
     except lockstep.LockstepError as error:
-        yield f"{sql}: {error}"
+        if not refusal or refusal not in str(error):
+            yield f"{sql}: {error}"
+        return
+    if refusal:
+        yield f"{sql}: got no error, want {refusal}"
         return
     if len(rows) != len(wanted):
         yield f"{sql} with {check.get('params')}: {len(rows)} rows, want {len(wanted)}"
@@ -72,9 +77,15 @@ def differences(group, check):
 
 def main():
     plan = json.load(sys.stdin.buffer)
-    with lockstep.Client(plan["server"]) as client:
-        group = client.group(plan["group"])
-        print(json.dumps([line for check in plan["checks"] for line in differences(group, check)]))
+    lines = []
+    with (
+        lockstep.Client(plan["server"], typed_expressions=True) as typed,
+        lockstep.Client(plan["server"]) as untyped,
+    ):
+        for check in plan["checks"]:
+            client = untyped if check.get("untyped") else typed
+            lines.extend(differences(client.group(plan["group"]), check))
+    print(json.dumps(lines))
 
 
 main()

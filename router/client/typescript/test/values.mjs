@@ -4,8 +4,8 @@ import { inspect, isDeepStrictEqual } from "node:util";
 import { Client, decimal, parse } from "lockstep-client";
 
 const plan = await json(process.stdin);
-const client = new Client({ servers: plan.server });
-const group = client.group(plan.group);
+const typedClient = new Client({ servers: plan.server, typedExpressions: true });
+const untypedClient = new Client({ servers: plan.server });
 
 const integer = (text) => (Number.isSafeInteger(Number(text)) ? Number(text) : BigInt(text));
 
@@ -39,13 +39,19 @@ function param(sample) {
 }
 
 const calls = {
-  sql: (sql, params) => group.sql(sql, params),
-  execute: async (sql, params) => (await group.execute([{ sql, params }])).result[0],
-  transaction: async (sql, params) => (await group.transaction((tx) => tx.sql(sql, params))).value,
+  sql: (group, sql, params) => group.sql(sql, params),
+  execute: async (group, sql, params) => (await group.execute([{ sql, params }])).result[0],
+  transaction: async (group, sql, params) => (await group.transaction((tx) => tx.sql(sql, params))).value,
 };
 
-async function differencesOf({ call, sql, params = [], want }) {
-  const { rows } = await calls[call](sql, params.map(param));
+async function differencesOf({ call, sql, params = [], want, refusal, untyped }) {
+  const group = (untyped ? untypedClient : typedClient).group(plan.group);
+  const result = calls[call](group, sql, params.map(param));
+  if (refusal) {
+    const got = await result.then(() => "no error", String);
+    return got.includes(refusal) ? [] : [`${sql}: got ${got}, want ${refusal}`];
+  }
+  const { rows } = await result;
   if (rows.length !== want.length) return [`${sql} with ${inspect(params)}: ${rows.length} rows, want ${want.length}`];
   return want.map(native).flatMap((value, i) => {
     const got = rows[i].v;
@@ -58,4 +64,5 @@ for (const check of plan.checks) {
   differences.push(...(await differencesOf(check).catch((error) => [`${check.sql}: ${error}`])));
 }
 console.log(JSON.stringify(differences));
-client.close();
+typedClient.close();
+untypedClient.close();
