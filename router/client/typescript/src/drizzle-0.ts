@@ -102,14 +102,23 @@ function keepNestedValues(dialect: Dialect): void {
         cells[at] = nested(cells[at]);
         item.field = decodedBy((text) => field.mapFromDriverValue(unnested(text)));
       } else if (is(field, SQL.Aliased) && !item.isJson) {
-        // Unlike nested, this evaluates an extra once, and leaves the result of a JSON function a document.
-        cells[at] = sql`'' || json_quote(${cells[at]})`;
-        item.field = decodedBy(parse); // Drizzle has dropped the extra's own decoder
+        cells[at] = quoted(cells[at]);
+        item.field = decodedBy(unquoted); // Drizzle has dropped the extra's own decoder
       }
     }
     return query;
   };
 }
+
+/**
+ * Unlike nested, this takes an extra's value from one evaluation, and leaves the result of a JSON function a document.
+ * Bytes become their literal, because json_quote would read them as JSONB.
+ */
+function quoted(extra: SQLChunk): SQL {
+  return sql`case when typeof(${extra}) = 'blob' then quote(${extra}) else '' || json_quote(${extra}) end`;
+}
+
+const unquoted = (text: string) => (text.startsWith("X") ? unnested(text) : parse(text));
 
 const decodedBy = (mapFromDriverValue: (text: string) => unknown) => ({ sql: { decoder: { mapFromDriverValue } } });
 

@@ -112,7 +112,9 @@ equal((await db.delete(things)).changes, 4);
 
 // An extra is the same in a nested row and at the top.
 await db.insert(things).values({ id, shelf_id: 1, ratio: 0.1 + 0.2, price: "9.5", name: "a\u0000'b", doc: { id }, flag: true });
-for (const text of ["id", "-id - 1", "7", "ratio", "1e17", "price", "price * 2", "name", "'12'", "'[1]'", "'null'", "doc", "flag", "whole"]) {
+const scalars = ["id", "-id - 1", "7", "ratio", "1e17", "price", "price * 2", "name", "'12'", "'[1]'", "'null'", "doc", "flag", "whole"];
+const blobs = ["x'01'", "x''", "x'00ff'", "quote(x'01')"]; // the first is also JSONB for true, and the last is text
+for (const text of [...scalars, ...blobs]) {
   const config = { columns: {}, extras: { value: sql.raw(text).as("value") } };
   const top = await db.query.things.findMany(config);
   equal((await db.query.shelves.findFirst({ where: shelfWith(1), with: { things: config } }))?.things, top, text);
