@@ -20,12 +20,45 @@ export const int = customType<{ data: Int; driverData: Int | string }>({
   fromDriver: (value) => (typeof value === "string" ? toInt(BigInt(value)) : value), // SQL has a large uint as text
 });
 
-/** A column of the type timestamp, as a Date. Drizzle's own timestamp modes are for columns of the type int. */
-export const timestamp = customType<{ data: Date; driverData: string }>({
+const dateTimestamp = customType<{
+  data: Date;
+  driverData: string;
+  config: { mode?: "date"; [other: string]: unknown };
+}>({
   dataType: () => "timestamp",
   toDriver: unlessNull((date) => date.toISOString()),
   fromDriver: (text) => new Date(withZone(text)),
 });
+
+const stringTimestamp = customType<{
+  data: string;
+  driverData: string;
+  config: { mode: "string" };
+  configRequired: true;
+}>({
+  dataType: () => "timestamp",
+  fromDriver: asInAnswers,
+});
+
+/**
+ * A column of the type timestamp. It is a Date, which has only milliseconds, or exact text with the mode "string".
+ * Drizzle's own timestamp modes are for columns of the type int.
+ */
+export const timestamp = ((...args: (string | { mode?: string })[]) => {
+  const config = args.find((arg) => typeof arg === "object");
+  const build = config?.mode === "string" ? stringTimestamp : dateTimestamp;
+  return Reflect.apply(build, undefined, args);
+}) as typeof stringTimestamp & typeof dateTimestamp;
+
+/** Returns a time as plain rows have it: RFC 3339 in UTC, without zeros at the end of the fraction. Other text stays. */
+function asInAnswers(text: string): string {
+  const fraction = /\.\d+/.exec(text)?.[0] ?? "";
+  const whole = new Date(withZone(text.replace(fraction, "")));
+  if (Number.isNaN(whole.getTime())) return text;
+  return whole.toISOString().replace(".000", withoutEndingZeros(fraction));
+}
+
+const withoutEndingZeros = (fraction: string) => fraction.replace(/\.?0*$/, "");
 
 /** SQL's date functions give UTC without saying so. A Date would take that for the program's zone. */
 function withZone(text: string): string {
@@ -41,7 +74,7 @@ export const duration = customType<{ data: string; driverData: Int | string }>({
 function secondsOf(nanoseconds: Int): string {
   const whole = typeof nanoseconds === "bigint" ? nanoseconds : BigInt(Math.round(nanoseconds));
   const digits = (whole < 0 ? -whole : whole).toString().padStart(10, "0");
-  const fraction = `.${digits.slice(-9)}`.replace(/\.?0*$/, "");
+  const fraction = withoutEndingZeros(`.${digits.slice(-9)}`);
   return `${whole < 0 ? "-" : ""}${digits.slice(0, -9)}${fraction}s`;
 }
 

@@ -207,6 +207,24 @@ export default {
     assert.deepEqual(row.due, new Date("2026-03-08T12:00:00Z"));
   },
 
+  async "Drizzle's timestamp in the mode string is exact, and has one form"(_, { shop }) {
+    const times = sqliteTable("things", { id: integer().primaryKey(), at: timestamp({ mode: "string" }) });
+    const db = drizzle(shop);
+    const row = await db.insert(times).values({ at: "2026-03-01T13:00:00.00000001+01:00" }).returning().get();
+    assert.equal(row.at, "2026-03-01T12:00:00.00000001Z");
+    assert.deepEqual(await db.select().from(times).where(eq(times.at, row.at)), [row]);
+    for (const [expression, wanted] of [
+      ["at || ''", row.at],
+      ["datetime(at)", "2026-03-01T12:00:00Z"],
+      ["date(at)", "2026-03-01T00:00:00Z"],
+      ["'2026-03-01T13:00:10.500+01:00'", "2026-03-01T12:00:10.5Z"],
+      ["'never'", "never"],
+    ]) {
+      const at = sql.raw(expression).mapWith(times.at);
+      assert.deepEqual(await db.select({ at }).from(times).where(eq(times.id, row.id)), [{ at: wanted }], expression);
+    }
+  },
+
   async "Drizzle writes and finds doubles that look like rounded ints"(_, { shop }) {
     const db = drizzle(shop);
     for (const ratio of [2 ** 53, 1e17, -1e17, 2 ** 63, 2 ** 64]) {
