@@ -23,6 +23,6 @@
 //
 // # What it never does
 //
-// It reads no files and sends no requests. Its output depends only on the schema and not on the
+// It reads no files and sends no requests. Its output doesn't depend on the
 // group's name, so one file serves all groups that have the schema. It refuses types that it doesn't know.
 package typegen

@@ -19,6 +19,12 @@ const (
 	Drizzle1
 )
 
+// DrizzleOptions are the choices that both versions have.
+type DrizzleOptions struct {
+	// StringTimestamps keeps the nanoseconds, which a Date would lose.
+	StringTimestamps bool
+}
+
 // drizzleReserved are the words that a constant can't have, and the names that the module has anyway.
 const drizzleReserved = `arguments await break case catch class const continue debugger default delete do else enum eval export
 	extends false finally for function if implements import in instanceof interface let new null package private protected public
@@ -34,8 +40,8 @@ var drizzleColumns = map[string]string{
 }
 
 // Drizzle returns a module with the tables and their relations, for the driver in the package lockstep-client.
-func (s *Schema) Drizzle(version DrizzleVersion) []byte {
-	w := &drizzleWriter{Schema: s, constants: map[string]string{}}
+func (s *Schema) Drizzle(version DrizzleVersion, options DrizzleOptions) []byte {
+	w := &drizzleWriter{Schema: s, options: options, constants: map[string]string{}}
 	for i, name := range spell(s.tables, func(t table) string { return camelCase(t.name) }, drizzleReserved) {
 		w.constants[s.tables[i].name] = name
 	}
@@ -69,6 +75,7 @@ var drizzleImports = []struct {
 type drizzleWriter struct {
 	source
 	*Schema
+	options   DrizzleOptions
 	constants map[string]string // by the names of their tables
 }
 
@@ -76,14 +83,18 @@ func (w *drizzleWriter) table(t table) {
 	w.line("\nexport const %s = core.sqliteTable(\n  %s,\n  {", w.constants[t.name], quoted(t.name))
 	for _, f := range t.row.fields {
 		if c, isColumn := t.outline.Columns[f.name]; isColumn {
-			w.line("    %s: %s,", tsProperty(f.name), drizzleColumn(f, c))
+			w.line("    %s: %s,", tsProperty(f.name), w.column(f, c))
 		}
 	}
 	w.line("  },\n  (t) => [core.primaryKey({ columns: [%s] })],\n);", columnsOf("t", t.outline.Key))
 }
 
-func drizzleColumn(f field, c outline.Column) string {
-	text := fmt.Sprintf(drizzleColumns[c.Type], quoted(f.name))
+func (w *drizzleWriter) column(f field, c outline.Column) string {
+	arguments := quoted(f.name)
+	if c.Type == "timestamp" && w.options.StringTimestamps {
+		arguments += `, { mode: "string" }`
+	}
+	text := fmt.Sprintf(drizzleColumns[c.Type], arguments)
 	if f.of.choice != nil {
 		text += ".$type<" + strings.Join(f.of.choice.members(names{}, "n"), " | ") + ">()"
 	}

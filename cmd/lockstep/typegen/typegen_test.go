@@ -60,7 +60,7 @@ func generated(t *testing.T, s *Schema) map[string][]byte {
 		t.Fatal(err)
 	}
 	return map[string][]byte{"go": code, "ts": s.TypeScript(), "py": s.Python(),
-		"drizzle.ts": s.Drizzle(Drizzle0), "drizzle-1.ts": s.Drizzle(Drizzle1)}
+		"drizzle.ts": s.Drizzle(Drizzle0, DrizzleOptions{}), "drizzle-1.ts": s.Drizzle(Drizzle1, DrizzleOptions{})}
 }
 
 func TestGoldenFiles(t *testing.T) {

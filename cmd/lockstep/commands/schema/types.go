@@ -26,6 +26,7 @@ import (
 type typesOptions struct {
 	conn                     cli.Connection
 	language, file, out, pkg string
+	timestamps               string
 	check                    bool
 }
 
@@ -37,6 +38,7 @@ func schemaTypes(a *cli.App) *cobra.Command {
 		Long: `Generate typed functions for the procedures, tables and topics of a group, for the
 TypeScript, Python or Go client. Procedures that only read are sent as queries.
 drizzle describes the tables and their relations for Drizzle 0.45, and drizzle-1 for version 1.
+Their timestamps are Dates, which have only milliseconds. --timestamps string keeps all digits.
 
 With --file, the schema comes from a file, and no cluster is needed. The code doesn't
 contain the group's name, so it serves all groups that have the schema.
@@ -72,6 +74,7 @@ contain the group's name, so it serves all groups that have the schema.
 	c.Flags().StringVarP(&o.file, "file", "f", "", "read the schema from `FILE` instead of a group (- is standard input)")
 	c.Flags().StringVar(&o.out, "out", "", "write the code to `FILE` (default: standard output)")
 	c.Flags().StringVar(&o.pkg, "package", "", "the `NAME` of the Go package (default: that of the file of --out, or schema)")
+	c.Flags().StringVar(&o.timestamps, "timestamps", "date", "the `TYPE` of timestamps in Drizzle: date or string")
 	c.Flags().BoolVar(&o.check, "check", false, "only check that the file of --out is up to date")
 	return c
 }
@@ -95,6 +98,7 @@ func packageOfFile(name string) string {
 
 func (o *typesOptions) validate(cmd *cobra.Command, args []string) error {
 	ofOut := languageOfExtension[filepath.Ext(o.out)]
+	isDrizzle := o.language == "drizzle" || o.language == "drizzle-1"
 	switch {
 	case (len(args) == 0) == (o.file == ""):
 		return cli.Usagef("give either a group, or a schema with --file")
@@ -106,6 +110,10 @@ func (o *typesOptions) validate(cmd *cobra.Command, args []string) error {
 		return cli.Usagef("--lang: unknown language %q: use %s", o.language, languageNames)
 	case o.language != "go" && cmd.Flags().Changed("package"):
 		return cli.Usagef("--package is only for --lang go")
+	case !isDrizzle && cmd.Flags().Changed("timestamps"):
+		return cli.Usagef("--timestamps is only for --lang drizzle and drizzle-1")
+	case o.timestamps != "date" && o.timestamps != "string":
+		return cli.Usagef("--timestamps: unknown type %q: use date or string", o.timestamps)
 	case ofOut != "" && ofOut != writtenIn[o.language]:
 		return cli.Usagef("--out: %s is a file for --lang %s, not %s: change one of them", o.out, ofOut, o.language)
 	case cmd.Flags().Changed("package") && !typegen.IsGoPackage(o.pkg):
@@ -133,15 +141,16 @@ func generateTypes(a *cli.App, cmd *cobra.Command, args []string, o *typesOption
 	for _, warning := range s.Warnings {
 		fmt.Fprintf(a.Err, "lockstep: warning: %s\n", warning)
 	}
+	drizzle := typegen.DrizzleOptions{StringTimestamps: o.timestamps == "string"}
 	switch o.language {
 	case "ts":
 		return s.TypeScript(), nil
 	case "python":
 		return s.Python(), nil
 	case "drizzle":
-		return s.Drizzle(typegen.Drizzle0), nil
+		return s.Drizzle(typegen.Drizzle0, drizzle), nil
 	case "drizzle-1":
-		return s.Drizzle(typegen.Drizzle1), nil
+		return s.Drizzle(typegen.Drizzle1, drizzle), nil
 	}
 	return s.Go(o.pkg)
 }
@@ -223,7 +232,8 @@ func writeTypes(flag, name string, code []byte) error {
 // typesCommandLine returns the command that writes the file. It has no token, because CI logs it.
 func typesCommandLine(cmd *cobra.Command, args []string) string {
 	words := append(strings.Fields(cmd.CommandPath()), args...)
-	for _, name := range []string{"file", "lang", "package", "out", "context", "server", "cacert", "cert", "key", "token-file"} {
+	repeated := []string{"file", "lang", "package", "timestamps", "out", "context", "server", "cacert", "cert", "key", "token-file"}
+	for _, name := range repeated {
 		if flag := cmd.Flag(name); flag.Changed {
 			words = append(words, "--"+name, flag.Value.String())
 		}
