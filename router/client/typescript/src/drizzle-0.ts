@@ -2,7 +2,7 @@
 import { Column, type DrizzleConfig, is, SQL, type SQLChunk, StringChunk, sql } from "drizzle-orm";
 import { drizzle as proxy, SQLiteProxyTransaction } from "drizzle-orm/sqlite-proxy";
 import type { Connection, Query, Work } from "./drizzle-connection.js";
-import { nested, type Result, rowsOf, unnested } from "./drizzle-values.js";
+import { fromTyped, nested, type Result, rowsOf, unnested, withType } from "./drizzle-values.js";
 import { warn } from "./handlers.js";
 import { parse } from "./json.js";
 import type { WriteOptions } from "./options.js";
@@ -35,7 +35,7 @@ export function databaseOfVersion0(connection: Connection, config: Config): unkn
     (await connection.batch(queries)).map((result, i) => answerOf(result, queries[i]?.method));
   const db = proxy(single, batch, withSafeCache(connection, config));
   const { session } = db as unknown as { session: Session };
-  keepNestedValues(session.dialect);
+  keepNestedValues(session.dialect, connection.hasTypedExpressions());
   Object.assign(session, {
     transaction: (work: Work, options?: WriteOptions) => transaction(connection, session, work, options),
     // Drizzle takes rows as the row of every other get, but would return only its first value here.
@@ -88,7 +88,7 @@ async function transaction(connection: Connection, session: Session, work: Work,
 /** JSON keeps the values of these. */
 const safeInJson = /^(text|real|timestamp|json)\b/;
 
-function keepNestedValues(dialect: Dialect): void {
+function keepNestedValues(dialect: Dialect, hasTypes: boolean): void {
   const build = dialect.buildRelationalQuery.bind(dialect);
   dialect.buildRelationalQuery = (options) => {
     const query = build(options);
@@ -102,8 +102,8 @@ function keepNestedValues(dialect: Dialect): void {
         cells[at] = nested(cells[at]);
         item.field = decodedBy((text) => field.mapFromDriverValue(unnested(text)));
       } else if (is(field, SQL.Aliased) && !item.isJson) {
-        cells[at] = quoted(cells[at]);
-        item.field = decodedBy(unquoted); // Drizzle has dropped the extra's own decoder
+        cells[at] = hasTypes ? withType(cells[at]) : quoted(cells[at]);
+        item.field = decodedBy(hasTypes ? fromTyped : unquoted); // Drizzle has dropped the extra's own decoder
       }
     }
     return query;

@@ -2,7 +2,7 @@
 import { type SQL, type SQLChunk, sql } from "drizzle-orm";
 import { drizzle as proxy, SQLiteProxyTransaction, SqliteRemoteDatabase } from "drizzle-orm/sqlite-proxy";
 import type { Connection, Query, Work } from "./drizzle-connection.js";
-import { nested, type Result, rowsOf, unnested } from "./drizzle-values.js";
+import { fromTyped, nested, type Result, rowsOf, unnested, withType } from "./drizzle-values.js";
 import type { WriteOptions } from "./options.js";
 import type { Tx } from "./transaction.js";
 
@@ -51,7 +51,7 @@ export function databaseOfVersion1(connection: Connection, config: { codecs?: ob
   };
   const { session } = (proxy as unknown as Open)(executors, { ...config, codecs: { ...codecs(), ...config.codecs } });
   const { dialect, relations } = session;
-  keepNestedValues(dialect);
+  keepNestedValues(dialect, connection.hasTypedExpressions());
   const databaseOf = (tx: Tx): unknown => {
     const own = Object.assign(Object.create(session), { client: executorsOf(connection, tx) });
     const db = new (SQLiteProxyTransaction as Class)("async", dialect, own, relations, 0, forbidJsonb);
@@ -103,7 +103,7 @@ function codecs(): object {
 }
 
 /** Encodes nested rows in a SELECT around Drizzle's own. Inside of that, ORDER BY would find the encoded values. */
-function keepNestedValues(dialect: Dialect): void {
+function keepNestedValues(dialect: Dialect, hasTypes: boolean): void {
   const collect = dialect.collectRelationalQuery.bind(dialect);
   dialect.collectRelationalQuery = (level, chunks) => {
     if (!level.nested) return collect(level, chunks);
@@ -112,8 +112,9 @@ function keepNestedValues(dialect: Dialect): void {
     const queryConfig = { ...config, limit: config?.limit ?? sql`-1`, offset: config?.offset ?? sql`0` };
     const rows: SQLChunk[] = [];
     const selection = collect({ ...level, queryConfig }, rows);
-    chunks.push(sql`select ${sql.join(selection.map(encoded), sql`, `)} from (${sql.join(rows)})`);
-    return selection.map(withDecoding);
+    const cells = selection.map((item) => encoded(item, hasTypes));
+    chunks.push(sql`select ${sql.join(cells, sql`, `)} from (${sql.join(rows)})`);
+    return selection.map((item) => withDecoding(item, hasTypes));
   };
 }
 
@@ -123,13 +124,21 @@ function staysJson({ fieldType, field, subqueryDecoder }: Selected): boolean {
   return fieldType === "Nested" || Boolean(decoder.mapFromJsonValue);
 }
 
-function encoded(item: Selected): SQL {
-  const name = sql.identifier(item.key);
-  return sql`${staysJson(item) ? name : nested(name)} as ${name}`;
+/** A column's own decoder knows its type. Only the node knows that of an extra. */
+function encodingOf(item: Selected, hasTypes: boolean) {
+  const isExtra = item.fieldType !== "Column";
+  return hasTypes && isExtra ? { encode: withType, decode: fromTyped } : { encode: nested, decode: unnested };
 }
 
-function withDecoding(item: Selected): Selected {
+function encoded(item: Selected, hasTypes: boolean): SQL {
+  const { encode } = encodingOf(item, hasTypes);
+  const name = sql.identifier(item.key);
+  return sql`${staysJson(item) ? name : encode(name)} as ${name}`;
+}
+
+function withDecoding(item: Selected, hasTypes: boolean): Selected {
   if (staysJson(item)) return item;
   const { codec = (value) => value } = item;
-  return { ...item, codec: (text) => codec(unnested(text as string)) };
+  const { decode } = encodingOf(item, hasTypes);
+  return { ...item, codec: (text) => codec(decode(text as string)) };
 }

@@ -1,7 +1,8 @@
 // The values between Drizzle and a group: params, and the cells of plain and nested rows.
 import { type SQL, type SQLChunk, sql } from "drizzle-orm";
-import { Double, stringify, toInt } from "./json.js";
-import type { StatementResult } from "./sql.js";
+import { shaped } from "./documents.js";
+import { Double, parse, stringify, toInt } from "./json.js";
+import type { Column, StatementResult } from "./sql.js";
 import type { Statement } from "./statement.js";
 
 /** Finds words and placeholders. It also matches quotes and comments, so that nothing is found inside them. */
@@ -35,11 +36,12 @@ export type Result = StatementResult<unknown[]>;
 /** Gives values the forms that SQLite has. */
 export function rowsOf({ columns, rows, warnings }: Result): unknown[][] {
   for (const warning of warnings ?? []) console.warn(`lockstep: SQL: ${warning}`);
-  const plain = (value: unknown, i: number) => {
-    if (value !== null && columns[i]?.type === "json") return stringify(value);
-    return typeof value === "boolean" ? Number(value) : value;
-  };
-  return rows.map((row) => row.map(plain));
+  return rows.map((row) => row.map((value, i) => plain(value, columns[i]?.type)));
+}
+
+function plain(value: unknown, type?: Column["type"]): unknown {
+  if (value !== null && type === "json") return stringify(value);
+  return typeof value === "boolean" ? Number(value) : value;
 }
 
 /**
@@ -60,4 +62,18 @@ export function unnested(text: string | number): unknown {
     return Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16));
   }
   return /^-?\d+$/.test(text) ? toInt(BigInt(text)) : Number(text);
+}
+
+/**
+ * Encodes an extra of a nested row with the type that it has in a plain row. Earlier nodes lack the function.
+ * The result is a string within the row's JSON, so that Drizzle rounds none of its numbers.
+ */
+export function withType(extra: SQLChunk): SQL {
+  return sql`'' || with_type(${extra})`;
+}
+
+/** Returns the value that a plain row has for a result of withType. */
+export function fromTyped(text: string): unknown {
+  const { type, value } = parse(text) as { type: Column["type"]; value: unknown };
+  return plain(shaped(type === "any" ? undefined : type, value), type);
 }
