@@ -34,6 +34,10 @@ type analysis struct {
 	collations int                    // on the arguments of functions
 	named      map[*ast.TableRef]bool // subqueries that we gave an alias
 
+	chosenFrom     map[ast.Expr][]operand // of coalesce, case and the like
+	decoderNumbers map[form]int           // their positions in decoders
+	withinWithType bool
+
 	plainCasts map[ast.Expr]int // the edit that begins each cast of a number to a decimal without a scale
 	operands   traits           // of the current expression, so far
 	// A union or a range has no room to loosen a decimal. Another pass then makes no loose decimals.
@@ -59,6 +63,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 	for range maxPasses {
 		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, terms: map[ast.Expr][]operand{}, named: map[*ast.TableRef]bool{},
 			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed, noLoose: noLoose, plainCasts: map[ast.Expr]int{}}
+		a.chosenFrom, a.decoderNumbers = map[ast.Expr][]operand{}, map[form]int{}
 		a.uses, a.decimalUses, a.documentUses = map[int]int{}, map[int]int{}, map[int]int{}
 		if columns := a.query(s.tree, nil); a.noRoom && !noLoose {
 			noLoose = true

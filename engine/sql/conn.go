@@ -55,7 +55,8 @@ type statementKey struct {
 	prefix, text, types string
 	choice              choice
 	unmerged            bool
-	typed, padded       bool // see Options.TypedExpressions and Request.hasPaddedParams
+	typed               bool   // see Options.TypedExpressions
+	padded              string // see Request.paddedParams
 }
 
 // statement is a prepared statement.
@@ -70,6 +71,7 @@ type statement struct {
 	prefixes   []*ast.Ident  // of its tables
 	params     []string      // their names
 	marks      []value.Value // for each of them, as in Request.written
+	padded     []bool        // for each of them, whether it needsPadding; may be empty
 	columns    []string
 	kinds      []lang.Kind // of the columns; KNull for an expression
 	tables     []*schema.Table
@@ -82,8 +84,6 @@ type statement struct {
 	// These describe the columns that it reads. A name with several types has KNull.
 	reads       uint // a bit for each lang.Kind
 	kindsByName map[string]lang.Kind
-
-	hasPaddedParams bool
 
 	adapted bool // Stmt is no longer that of text
 	adaptation
@@ -173,7 +173,7 @@ func (c *conn) table(name string) *schema.Table {
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.
 func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
-	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged, c.run.TypedExpressions, r.hasPaddedParams()}
+	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged, c.run.TypedExpressions, r.paddedParams()}
 	if s := c.statements[key]; s != nil {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())
@@ -200,6 +200,15 @@ func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
 	if r.types != "" {
 		if s.marks, err = r.written.arguments(s.params); err != nil {
 			return nil, err
+		}
+	}
+	if key.padded != "" {
+		args, err := r.arguments(s.params)
+		if err != nil {
+			return nil, err
+		}
+		for _, v := range args {
+			s.padded = append(s.padded, needsPadding(v))
 		}
 	}
 	adapted, err := c.adapt(s)
@@ -266,7 +275,6 @@ var noSuchName = regexp.MustCompile(`^(no such (table|column)|cannot join using 
 func (c *conn) compile(key statementKey, respelled edits) (s *statement, unknownName bool, err error) {
 	text := respelled.apply(key.text)
 	s = &statement{written: key.text, respelled: respelled, text: text, tokens: tokens(text), kindsByName: map[string]lang.Kind{}}
-	s.hasPaddedParams = key.padded
 	c.run.statement = s
 	if err := s.checkText(); err != nil {
 		return nil, false, err

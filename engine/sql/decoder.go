@@ -30,9 +30,12 @@ type decoder struct {
 type meaning uint8
 
 const (
-	meansDuration meaning = 1 << iota
-	meansCast             // a mere number that was made of a duration, as by a cast
-	meansItem             // a number or a text that was taken from JSON
+	meansDuration  meaning = 1 << iota
+	meansCast              // a mere number that was made of a duration, as by a cast
+	meansTimestamp         // it isn't only the text of one
+	meansJSON              // the text of a document, or of a part of one
+	meansPadded            // a parameter that needsPadding
+	meansItem              // a number or a text that was taken from JSON
 )
 
 func (m meaning) includes(some meaning) bool { return m&some != 0 }
@@ -46,6 +49,9 @@ func (a *analysis) resultDecoders(columns []output) {
 		if a.results[i] = a.decoderOf(column.form, name); a.conn.run.TypedExpressions {
 			a.keepTypes(&a.results[i], column.form, name)
 		}
+		if a.conn.run.derived.writesString(i) && column.defined != nil && a.unpadChoices(operand{form: column.form, node: column.defined.node}) {
+			a.results[i].mayBePadded = false
+		}
 		if kind := a.results[i].kind; kind != lang.KNull {
 			s.kinds[i] = kind
 		}
@@ -53,10 +59,12 @@ func (a *analysis) resultDecoders(columns []output) {
 }
 
 func (a *analysis) decoderOf(f form, name string) decoder {
+	isString := f.has(fromString) && !f.has(anyTime|fromUint|fromJSON)
+	isGivenText := f.has(fromTextLiteral) && f.only(anyGiven)
 	d := decoder{
 		kind:        f.resultKind(),
-		isPlainText: f.has(fromString) && !f.has(anyTime|fromUint|fromJSON),
-		mayBePadded: a.mayBePadded(f),
+		isPlainText: isString || isGivenText,
+		mayBePadded: f.mayBePadded(),
 	}
 	if f.has(fromDecimal) {
 		d.decimal = new(f.toDecimal(name))
@@ -89,7 +97,7 @@ func (a *analysis) keepTypes(d *decoder, f form, name string) {
 		d.ofNumbers = lang.KDuration
 	}
 	switch {
-	case f.document:
+	case f.includes(meansJSON):
 		d.ofText = lang.KJSON
 	case isDuration && f.only(fromDuration|anyGiven): // as in coalesce(took, '0s')
 		d.ofText = lang.KDuration
@@ -97,11 +105,11 @@ func (a *analysis) keepTypes(d *decoder, f form, name string) {
 	switch {
 	case f.has(fromBool) && f.only(fromBool|anyGiven), isDuration && f.only(fromDuration|anyGiven):
 		d.kind = d.ofNumbers
-	case f.document && f.only(fromJSON|anyGiven):
+	case f.includes(meansJSON) && f.only(fromJSON|anyGiven):
 		d.kind = lang.KJSON
 	}
-	d.isPlainText = d.isPlainText || f.has(fromTimeText) && !f.has(fromJSON) // a cast has made text of the timestamps
-	d.hasTimestamps = f.has(fromTimestamp)
+	d.hasTimestamps = f.includes(meansTimestamp)
+	d.isPlainText = !d.hasTimestamps && !f.has(fromUint)
 }
 
 // lookalikes names two of the form's types that SQLite stores alike, if it has such.
@@ -109,7 +117,6 @@ func (f form) lookalikes() (first, second string) {
 	hasItems := f.includes(meansItem)
 	hasNumbers := f.has(fromNumber|fromUint|fromDecimal|fromEpoch) || f.includes(meansCast)
 	hasStrings := f.has(fromString)
-	hasTimestamps := f.has(fromTimestamp) && !f.has(fromTimeText)
 	for _, mix := range []struct {
 		first, second string
 		isPresent     bool
@@ -117,8 +124,8 @@ func (f form) lookalikes() (first, second string) {
 		{"bools", "durations", f.has(fromBool) && f.includes(meansDuration)},
 		{"bools", "numbers", f.has(fromBool) && (hasNumbers || hasItems)},
 		{"durations", "numbers", f.includes(meansDuration) && (hasNumbers || hasItems)},
-		{"json", "other text", f.document && (hasItems || f.has(fromString|anyTime|fromUint|fromDecimal|fromDigits))},
-		{"timestamps", "strings", hasTimestamps && hasStrings},
+		{"json", "other text", f.includes(meansJSON) && (hasItems || f.has(fromString|anyTime|fromUint|fromDecimal|fromDigits))},
+		{"timestamps", "strings", f.includes(meansTimestamp) && (hasStrings || f.has(fromTimeText))},
 		{"uints", "strings", f.has(fromUint) && hasStrings},
 	} {
 		if mix.isPresent {
@@ -169,6 +176,8 @@ func (s *statement) kindOfValue(v sqlite3.Value, d *decoder) lang.Kind {
 	switch {
 	case v.Type() != sqlite3.TEXT:
 		return d.ofNumbers
+	case d.mayBePadded && withoutPadding(v) != nil:
+		return lang.KUint
 	case d.ofText != lang.KNull:
 		return d.ofText
 	case d.isPlainText:
@@ -187,16 +196,25 @@ const (
 	decodingFunction = "with type"
 )
 
-func (a *analysis) withType(e *ast.FuncCall, o operand) {
-	name := a.nameOf(o)
-	d := a.decoderOf(o.form, name)
-	a.keepTypes(&d, o.form, name)
-	if o.origin == fromUint {
-		d.kind = lang.KUint
+func (a *analysis) withType(e *ast.FuncCall, in *scope) form {
+	outside := a.withinWithType
+	a.withinWithType = true
+	o := a.operand(e.Args[0], in)
+	a.withinWithType = outside
+
+	number, known := a.decoderNumbers[o.form] // ORDER BY finds a column of a union by its text
+	if !known {
+		name := a.nameOf(o)
+		d := a.decoderOf(o.form, name)
+		if a.keepTypes(&d, o.form, name); o.origin == fromUint {
+			d.kind = lang.KUint
+		}
+		number = len(a.decoders)
+		a.decoderNumbers[o.form], a.decoders = number, append(a.decoders, d)
 	}
 	a.edits.replace(e.Name, " "+sqlite3.QuoteIdentifier(decodingFunction))
-	a.edits.wrap(e.Args[0], "", fmt.Sprintf(", %d", len(a.decoders)))
-	a.decoders = append(a.decoders, d)
+	a.edits.wrap(e.Args[0], "", fmt.Sprintf(", %d", number))
+	return formOf(fromString)
 }
 
 func (c *conn) withType(ctx sqlite3.Context, args ...sqlite3.Value) {
@@ -222,4 +240,5 @@ func (c *conn) withType(ctx sqlite3.Context, args ...sqlite3.Value) {
 		return
 	}
 	ctx.ResultRawText(text)
+	ctx.ResultSubtype(jsonSubtype)
 }

@@ -43,23 +43,27 @@ func (g *group) typed(text string) string {
 func TestTypedExpressionsKeepTheirTypes(t *testing.T) {
 	g := groupOfEveryType(t)
 	for text, want := range map[string]string{
-		"select max(took) from t":                                   `duration ["90s"]`,
-		"select max(took) from t where id = 0":                      `duration [null]`,
-		"select sum(took) + '1s' from t":                            `duration ["91.000000001s"]`,
-		"select avg(took) from t":                                   `duration ["45.000000001s"]`,
-		"select took * 1.5 from t where id = 1":                     `duration ["135s"]`,
-		"select took / 1e9 from t where id = 1":                     `double [90]`,
-		"select cast(took as integer) + 1 from t":                   `int [90000000001] [2]`,
-		"select coalesce(null, '1h', took) from t":                  `duration ["3600s"] ["3600s"]`,
-		"select coalesce(flag, false) from t":                       `bool [true] [false]`,
-		"select coalesce(flag, 'unknown') from t":                   `any [true] ["unknown"]`,
-		"select sum(flag) from t":                                   `int [1]`,
-		"select coalesce(doc, '{}') from t":                         `json [{"a":[1]}] [{}]`,
-		"select doc -> 'a' from t":                                  `json [[1]] [null]`,
-		"select doc ->> 'a' from t":                                 `string ["[1]"] [null]`,
-		"select took from t union select took from t order by 1":    `duration ["0.000000001s"] ["90s"]`,
-		"select doc from t where flag union all select took from t": `any [{"a":[1]}] ["90s"] ["0.000000001s"]`,
-		"select timestamp('2026-03-01')":                            `timestamp ["2026-03-01T00:00:00Z"]`,
+		"select max(took) from t":                                                                   `duration ["90s"]`,
+		"select max(took) from t where id = 0":                                                      `duration [null]`,
+		"select sum(took) + '1s' from t":                                                            `duration ["91.000000001s"]`,
+		"select avg(took) from t":                                                                   `duration ["45.000000001s"]`,
+		"select took * 1.5 from t where id = 1":                                                     `duration ["135s"]`,
+		"select took / 1e9 from t where id = 1":                                                     `double [90]`,
+		"select cast(took as integer) + 1 from t":                                                   `int [90000000001] [2]`,
+		"select coalesce(null, '1h', took) from t":                                                  `duration ["3600s"] ["3600s"]`,
+		"select coalesce(flag, false) from t":                                                       `bool [true] [false]`,
+		"select coalesce(flag, 'unknown') from t":                                                   `any [true] ["unknown"]`,
+		"select took * took from t where id = 2":                                                    `int [1]`,
+		"select coalesce(doc, '{}') -> 'a' from t":                                                  `json [[1]] [null]`,
+		"select json_array(with_type(flag)) ->> '$[0].value' from t":                                `int [1] [null]`,
+		"select with_type(id) ->> 'value' from t union select 3 order by with_type(id) ->> 'value'": `int [1] [2] [3]`,
+		"select sum(flag) from t":                                                                   `int [1]`,
+		"select coalesce(doc, '{}') from t":                                                         `json [{"a":[1]}] [{}]`,
+		"select doc -> 'a' from t":                                                                  `json [[1]] [null]`,
+		"select doc ->> 'a' from t":                                                                 `string ["[1]"] [null]`,
+		"select took from t union select took from t order by 1":                                    `duration ["0.000000001s"] ["90s"]`,
+		"select doc from t where flag union all select took from t":                                 `any [{"a":[1]}] ["90s"] ["0.000000001s"]`,
+		"select timestamp('2026-03-01')":                                                            `timestamp ["2026-03-01T00:00:00Z"]`,
 
 		"with recursive r(d, n) as (select took, 0 from t where flag union all select d + d, n + 1 from r where n < 1) select d from r": `duration ["90s"] ["180s"]`,
 		"select cast(at as text) from t where flag union all select cast(note as text) from t where flag":                               `string ["2026-03-01T12:00:00.000000000Z"] ["2026-01-01T00:00:00.000000000Z"]`,
@@ -77,7 +81,7 @@ func TestTypedExpressionsKeepTheirTypes(t *testing.T) {
 func TestTypedExpressionsNeverGuess(t *testing.T) {
 	g := groupOfEveryType(t)
 	columns := strings.Fields("id flag took doc at big note raw day doc->>'a'")
-	columns = append(columns, "cast(took as int)")
+	columns = append(columns, "cast(took as int)", "cast(at as text)", "substr(at, 1, 7)", "(select value from json_each('[1]'))")
 	alone := func(column string) string {
 		_, values, _ := strings.Cut(g.typed("select "+column+" from t where flag"), " ")
 		return values
@@ -154,6 +158,34 @@ func TestNoTextGetsTheLeadingZeroOfAUint(t *testing.T) {
 	} {
 		if got := g.write("execute", text); !strings.Contains(got, `[["`+digits+`"]]`) {
 			t.Errorf("%s gives %s", text, got)
+		}
+	}
+}
+
+func TestOnlyAUintLosesItsLeadingZero(t *testing.T) {
+	const digits, text = "9223372036854775808", `"09223372036854775808"`
+	g := groupOfEveryType(t)
+	for _, c := range [][2]string{
+		{"update t set note = ? where big = ? returning note @ [" + text + ", " + digits + "]", text},
+		{"select ? || '' from t where big = ? @ [" + text + ", " + digits + "]", text},
+		{"select length(coalesce(note, big)) from t where flag", "20"},
+		{"update t set note = coalesce(note, big) where flag returning note", text},
+		{"select coalesce(note, ?) from t where id = 2 @ [" + digits + "]", `"` + digits + `"`},
+		{"update t set note = coalesce(nullif(note, note), big) where flag returning note", `"` + digits + `"`},
+	} {
+		if got := g.write("execute", c[0]); !strings.Contains(got, "[["+c[1]+"]]") {
+			t.Errorf("%s gives %s, want %s", c[0], got, c[1])
+		}
+	}
+}
+
+func TestWithTypeKnowsTheExcludedRow(t *testing.T) {
+	g := groupOfEveryType(t)
+	for column, kind := range map[string]string{"flag": "bool", "took": "duration", "doc": "json", "big": "uint", "at": "timestamp"} {
+		got := g.write("execute", fmt.Sprintf("insert into t (id, %[1]s) select id, %[1]s from t where id = ? "+
+			"on conflict do update set note = with_type(excluded.%[1]s) ->> 'type' returning note @ [1]", column))
+		if !strings.Contains(got, `[["`+kind+`"]]`) {
+			t.Errorf("%s gives %s", column, got)
 		}
 	}
 }

@@ -117,6 +117,20 @@ func (w *deriver) done() *derived {
 	return &d
 }
 
+// kindOfParam returns the type of the column that one of so many parameters stands for, or KNull if it is the author's.
+func (d *derived) kindOfParam(number, params int) lang.Kind {
+	if d == nil || len(d.into) == 0 || number <= params-len(d.given) {
+		return lang.KNull
+	}
+	t, column := d.into[0].table, d.given[number-1-(params-len(d.given))]
+	return kindOf(t, column%len(t.Columns)) // the excluded row follows the stored one
+}
+
+// writesString reports whether a column of its result is written into a string column.
+func (d *derived) writesString(column int) bool {
+	return d != nil && column < len(d.into) && kindOf(d.into[column].table, d.into[column].column) == lang.KString
+}
+
 // bytes estimates its memory.
 func (d *derived) bytes() int {
 	if d == nil {

@@ -95,7 +95,7 @@ func formOfKind(kind lang.Kind, column string) form {
 	f := form{origin: columnOrigins[kind], layout: anyLayout, column: column}
 	switch kind {
 	case lang.KTimestamp:
-		f.layout = storedLayout
+		f.layout, f.meaning = storedLayout, meansTimestamp
 	case lang.KDate:
 		f.layout = dayLayout
 	case lang.KDecimal:
@@ -103,7 +103,7 @@ func formOfKind(kind lang.Kind, column string) form {
 	case lang.KDouble:
 		f.traits = floating
 	case lang.KJSON:
-		f.document = true
+		f.document, f.meaning = true, meansJSON
 	case lang.KDuration:
 		f.meaning = meansDuration
 	}
@@ -123,12 +123,12 @@ func (f form) asText() form {
 
 // asItem returns the form of the values inside this JSON.
 func (f form) asItem() form {
-	if f.only(anyGiven) {
-		return formOf(fromList)
-	}
 	item := formOf(fromJSON)
 	item.meaning = meansItem
-	if f.has(anyTime) {
+	switch {
+	case f.only(anyGiven):
+		item.origin = fromList
+	case f.has(anyTime):
 		item.origin |= fromTimeText
 	}
 	return item
@@ -146,7 +146,15 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 		return literalForm(e)
 	case *ast.BindParam:
 		a.uses[e.Number]++
+		if a.withinWithType {
+			if kind := a.conn.run.derived.kindOfParam(e.Number, len(a.statement.params)); kind != lang.KNull {
+				return formOfKind(kind, "")
+			}
+		}
 		f := formOf(fromParam)
+		if e.Number <= len(a.statement.padded) && a.statement.padded[e.Number-1] {
+			f.meaning = meansPadded
+		}
 		if e.Number <= len(a.statement.marks) && a.statement.marks[e.Number-1].Kind() == value.Bool {
 			f.traits = marked
 		}
@@ -287,8 +295,8 @@ func (a *analysis) binary(e *ast.BinaryExpr, in *scope) form {
 		a.givenJSON.note(e.X, x)
 		a.unpad(operand{form: x, node: e.X})
 		item := x.asItem()
-		if x.isOnlyDocument() && e.Op == ast.OpPtr {
-			item.document, item.meaning = true, 0
+		if x.document && e.Op == ast.OpPtr {
+			item.document, item.meaning = x.isOnlyDocument(), meansJSON
 		}
 		return item
 	}
@@ -315,7 +323,7 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 	}
 	if f.has(fromDecimal) {
 		a.castDecimal(o, typ)
-	} else if a.mayBePadded(f) && (textType.MatchString(typ) || typ == "blob") {
+	} else if f.mayBePadded() && (textType.MatchString(typ) || typ == "blob") {
 		if a.unpad(o); f.has(fromUint) && typ != "blob" { // a cast keeps the collation
 			a.wrap(o, " (", ") || '' ", true)
 		}
@@ -353,6 +361,7 @@ func (a *analysis) choice(e *ast.CaseExpr, in *scope) form {
 
 // choose is oneOf for an expression that doesn't compare the operands.
 func (a *analysis) choose(e ast.Expr, list []operand) form {
+	a.chosenFrom[e] = list
 	a.loosenBesideDoubles(list)
 	if f := union(list); f.is(marked) && f.has(plainNumber) && f.only(fromParam|plainNumber) { // text would sort after all numbers
 		if a.exactForParam(list) {

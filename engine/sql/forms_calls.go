@@ -24,6 +24,10 @@ var (
 var timeFormat = regexp.MustCompile(`^(%F|%Y-%m-(%d|01))([ T](%[HMSfRT]|[\d:.])+Z?)?$`)
 
 func (a *analysis) call(e *ast.FuncCall, in *scope) form {
+	name := strings.ToLower(e.Name.Name)
+	if name == withTypeFunction && len(e.Args) == 1 {
+		return a.withType(e, in)
+	}
 	var args []operand
 	for _, x := range e.Args {
 		args = append(args, a.operand(x, in))
@@ -33,11 +37,6 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	a.window(&ast.WindowDef{OrderBy: e.OrderBy}, in)
 	a.window(e.Over, in)
 	a.operands = ofArgs
-	name := strings.ToLower(e.Name.Name)
-	if name == withTypeFunction && len(args) == 1 {
-		a.withType(e, args[0])
-		return formOf(fromString)
-	}
 	if a.decimalCall(e, name, args) {
 		return formOf(fromDecimal)
 	}

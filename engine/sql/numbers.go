@@ -53,6 +53,10 @@ func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
 	case adds && x.has(fromEpoch) && y.has(fromEpoch):
 	case adds && both.has(fromDate) && !both.has(fromEpoch):
 		return formOf(fromNumber | fromYear)
+	case e.Op == ast.OpMul && x.includes(meansDuration) && y.includes(meansDuration):
+		square := both.asSum()
+		square.meaning = meansCast
+		return square
 	case adds, e.Op == ast.OpMul && both.has(fromDuration):
 		return both.asSum()
 	}

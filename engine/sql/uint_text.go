@@ -1,9 +1,9 @@
 package sql
 
 import (
-	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
@@ -28,25 +28,43 @@ func needsPadding(v value.Value) bool {
 	return v.Kind() == value.Uint && math.MaxInt64 < v.Uint() && v.Uint() < firstUnpadded
 }
 
-// hasPaddedParams reports whether SQLite gets a parameter with a leading zero.
-func (r *Request) hasPaddedParams() bool {
-	if len(r.Named) > 0 {
-		return slices.ContainsFunc(slices.Collect(maps.Values(r.Named)), needsPadding)
+// paddedParams names the parameters that SQLite gets with a leading zero, because a statement is adapted to them.
+func (r *Request) paddedParams() (names string) {
+	for i, v := range r.Positional {
+		if needsPadding(v) {
+			names += strconv.Itoa(i) + " "
+		}
 	}
-	return slices.ContainsFunc(r.Positional, needsPadding)
+	var named []string
+	for name, v := range r.Named {
+		if needsPadding(v) {
+			named = append(named, strconv.Quote(name))
+		}
+	}
+	slices.Sort(named)
+	return names + strings.Join(named, "")
 }
 
-func (a *analysis) mayBePadded(f form) bool {
-	return f.has(fromUint) || f.has(fromParam) && a.statement.hasPaddedParams
-}
+func (f form) mayBePadded() bool { return f.has(fromUint) || f.includes(meansPadded) }
 
 // unpad is for operands that become a part of a text.
 func (a *analysis) unpad(list ...operand) {
 	for _, o := range list {
-		if a.mayBePadded(o.form) {
+		if o.mayBePadded() && !a.unpadChoices(o) {
 			a.wrap(o, " "+sqlite3.QuoteIdentifier(unpaddedFunction)+"(", ") ", true)
 		}
 	}
+}
+
+// unpadChoices spares the strings in a choice such as coalesce(note, big), which may look like a padded uint.
+// It reports whether the operand is such a choice.
+func (a *analysis) unpadChoices(o operand) bool {
+	list := a.chosenFrom[bare(o.node)]
+	if list == nil || !o.has(fromString) {
+		return false
+	}
+	a.unpad(list...)
+	return true
 }
 
 // withoutPadding returns the digits of a padded uint, or nil for any other value.

@@ -58,6 +58,12 @@ func TestEveryCallSendsTheInstantOfATimeInAnyZone(t *testing.T) {
 	}
 }
 
+func TestAMessageHasAJSONNumberAsANumber(t *testing.T) {
+	if got := bodyOfCall(t, callsWith(t, json.Number("12"))["Append"]); !strings.Contains(got, `{"v":12}`) {
+		t.Errorf("sent %s", got)
+	}
+}
+
 func TestOtherValuesAreSentAsEncodingJSONWritesThem(t *testing.T) {
 	type tagged struct {
 		Quoted  json.Number `json:",string"`

@@ -137,6 +137,7 @@ var textDurations = json.JoinOptions(
 	jsonv1.DefaultOptionsV1(),
 	json.WithMarshalers(json.JoinMarshalers(
 		exactTimes,
+		standardNumbers,
 		json.MarshalFunc(func(d time.Duration) ([]byte, error) { return json.Marshal(durationText(d)) }),
 	)),
 	json.WithUnmarshalers(json.UnmarshalFunc(func(quoted []byte, d *time.Duration) (err error) {
