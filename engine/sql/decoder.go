@@ -22,6 +22,7 @@ type decoder struct {
 	mayBePadded bool
 
 	// These are set only for typed expressions, and serve if types are mixed.
+	isTyped           bool
 	ofNumbers, ofText lang.Kind
 	hasTimestamps     bool
 }
@@ -109,7 +110,7 @@ func (a *analysis) keepTypes(d *decoder, f form, name string) {
 		d.kind = lang.KJSON
 	}
 	d.hasTimestamps = f.includes(meansTimestamp)
-	d.isPlainText = !d.hasTimestamps && !f.has(fromUint)
+	d.isTyped, d.isPlainText = true, !d.hasTimestamps && !f.has(fromUint)
 }
 
 // lookalikes names two of the form's types that SQLite stores alike, if it has such.
@@ -181,7 +182,7 @@ func (s *statement) kindOfValue(v sqlite3.Value, d *decoder) lang.Kind {
 	case d.ofText != lang.KNull:
 		return d.ofText
 	case d.isPlainText:
-	case (d.hasTimestamps || s.readsKind(lang.KTimestamp)) && hasTimestampLayout(v.RawText()):
+	case (d.hasTimestamps || !d.isTyped && s.readsKind(lang.KTimestamp)) && hasTimestampLayout(v.RawText()):
 		return lang.KTimestamp
 	case s.readsKind(lang.KUint) && len(v.RawText()) == uintDigits:
 		return lang.KUint
