@@ -55,9 +55,9 @@ type statementKey struct {
 	prefix, text, types string
 	choice              choice
 	unmerged            bool
-	typed               bool     // see Options.TypedExpressions
-	padded              string   // see Request.paddedParams
-	derived             *derived // equal texts may write other columns
+	typed               bool   // see Options.TypedExpressions
+	padded              string // see Request.paddedParams
+	kinds               string // see derived.columnKinds
 }
 
 // statement is a prepared statement.
@@ -174,7 +174,7 @@ func (c *conn) table(name string) *schema.Table {
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.
 func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
-	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged, c.run.TypedExpressions, r.paddedParams(), r.derived}
+	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged, c.run.TypedExpressions, r.paddedParams(), r.derived.columnKinds()}
 	if s := c.statements[key]; s != nil {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())

@@ -50,7 +50,7 @@ func (a *analysis) resultDecoders(columns []output) {
 		if a.results[i] = a.decoderOf(column.form, name); a.conn.run.TypedExpressions {
 			a.keepTypes(&a.results[i], column.form, name)
 		}
-		if a.conn.run.derived.writesString(i) && column.defined != nil && a.unpadChoices(operand{form: column.form, node: column.defined.node}) {
+		if a.conn.run.derived.writesString(i) && column.mayBePadded() && a.unpadChoices(operand{form: column.form, defined: column.defined}) {
 			a.results[i].mayBePadded = false
 		}
 		if kind := a.results[i].kind; kind != lang.KNull {

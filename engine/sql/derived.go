@@ -21,7 +21,8 @@ type derived struct {
 	given  []int    // the columns of a row that follow the author's parameters
 	// hasSubquery is for a statement about one written row. The written table then has its writtenPrefix.
 	hasSubquery bool
-	isReturned  bool // the caller gets its rows
+	kinds       string // see columnKinds
+	isReturned  bool   // the caller gets its rows
 }
 
 // copied says that a text continues like its source from two positions on.
@@ -114,7 +115,23 @@ func (w *deriver) param(column int) string {
 func (w *deriver) done() *derived {
 	d := w.derived
 	d.text = string(w.buf)
+	var kinds []byte
+	for _, to := range d.into {
+		kinds = append(kinds, byte(kindOf(to.table, to.column)))
+	}
+	for i := range d.given {
+		kinds = append(kinds, byte(d.kindOfParam(i+1, len(d.given))))
+	}
+	d.kinds = string(kinds)
 	return &d
+}
+
+// columnKinds tells statements apart that have the same text, but write or get columns of other types.
+func (d *derived) columnKinds() string {
+	if d == nil {
+		return ""
+	}
+	return d.kinds
 }
 
 // kindOfParam returns the type of the column that one of so many parameters stands for, or KNull if it is the author's.

@@ -178,6 +178,7 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 		return f
 	case *ast.SubqueryExpr:
 		if columns := a.query(e.Select, in); len(columns) > 0 {
+			a.chosenFrom[e] = columns[0].defined.operands()
 			return columns[0].form.withoutOrder()
 		}
 	case *ast.CastExpr:
@@ -295,7 +296,7 @@ func (a *analysis) binary(e *ast.BinaryExpr, in *scope) form {
 		a.givenJSON.note(e.X, x)
 		a.unpad(operand{form: x, node: e.X})
 		item := x.asItem()
-		if x.document && e.Op == ast.OpPtr {
+		if x.includes(meansJSON) && e.Op == ast.OpPtr {
 			item.document, item.meaning = x.isOnlyDocument(), meansJSON
 		}
 		return item

@@ -42,6 +42,7 @@ type output struct {
 // definition is the place where a query computes a column, or those of all branches of a union.
 type definition struct {
 	node     ast.Expr
+	form     form   // of the node
 	alias    string // set if an edit of the node would change the column's name
 	in       *scope // of the SELECT that has the node
 	branches []*definition
@@ -93,7 +94,8 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 			for _, row := range core.Rows {
 				var list []output
 				for i, e := range row {
-					list = append(list, output{name: "column" + strconv.Itoa(i+1), operand: operand{form: a.expr(e, inner), defined: &definition{node: e, in: inner}}})
+					d := &definition{node: e, form: a.expr(e, inner), in: inner}
+					list = append(list, output{name: "column" + strconv.Itoa(i+1), operand: operand{form: d.form, defined: d}})
 				}
 				rows = append(rows, list)
 			}
@@ -216,7 +218,7 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 		if len(a.edits) > edited {
 			a.keepName(d)
 		}
-		o.node, o.defined = nil, d
+		o.node, o.defined, d.form = nil, d, o.form
 		d.stored = o.column != "" && !o.has(fromJSON)
 		if _, taken := aliases[o.name]; c.Alias != nil && !taken {
 			aliases[o.name] = o

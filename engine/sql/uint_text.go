@@ -60,11 +60,32 @@ func (a *analysis) unpad(list ...operand) {
 // It reports whether the operand is such a choice.
 func (a *analysis) unpadChoices(o operand) bool {
 	list := a.chosenFrom[bare(o.node)]
-	if list == nil || !o.has(fromString) {
+	if o.node == nil {
+		list = o.defined.operands()
+	}
+	if list == nil || !o.has(fromString|fromParam|fromTextLiteral) {
 		return false
 	}
 	a.unpad(list...)
 	return true
+}
+
+// operands returns the expressions that compute a column, or nil if one of them isn't written out.
+func (d *definition) operands() (list []operand) {
+	if d == nil {
+		return nil
+	}
+	if d.node != nil {
+		return []operand{{form: d.form, node: d.node}}
+	}
+	for _, branch := range d.branches {
+		more := branch.operands()
+		if more == nil {
+			return nil
+		}
+		list = append(list, more...)
+	}
+	return list
 }
 
 // withoutPadding returns the digits of a padded uint, or nil for any other value.

@@ -10,7 +10,13 @@ import (
 )
 
 // marshal writes JSON that has values of the program. It is like encoding/json, but every time keeps its instant.
-func marshal(v any) ([]byte, error) { return json.Marshal(v, valueOptions) }
+func marshal(v any) ([]byte, error) {
+	text, err := json.Marshal(v, valueOptions)
+	if err != nil { // encoding/json ignores some options in tags that this library refuses
+		return stdjson.Marshal(v)
+	}
+	return text, nil
+}
 
 var valueOptions = json.JoinOptions(
 	jsonv1.DefaultOptionsV1(),

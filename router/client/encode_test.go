@@ -64,6 +64,15 @@ func TestAMessageHasAJSONNumberAsANumber(t *testing.T) {
 	}
 }
 
+func TestATagThatEncodingJSONIgnoresIsIgnored(t *testing.T) {
+	value := struct {
+		At time.Time `json:"at,format:unix"`
+	}{}
+	if got := bodyOfCall(t, callsWith(t, value)["SQL"]); !strings.Contains(got, `"at":"0001-01-01T00:00:00Z"`) {
+		t.Errorf("sent %s", got)
+	}
+}
+
 func TestOtherValuesAreSentAsEncodingJSONWritesThem(t *testing.T) {
 	type tagged struct {
 		Quoted  json.Number `json:",string"`

@@ -37,7 +37,7 @@ func (c *Client) newRequest(ctx context.Context, r *call, target string, body io
 	return req, nil
 }
 
-// addPreference joins all preferences in one line, because a node reads only the first.
+// addPreference joins all preferences in one line, because earlier nodes read only the first.
 func addPreference(h http.Header, preference string) {
 	all := slices.Concat(h.Values("Prefer"), []string{preference})
 	h.Set("Prefer", strings.Join(all, ", "))
