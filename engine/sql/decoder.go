@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -28,7 +29,7 @@ type decoder struct {
 }
 
 // meaning tells values apart that compare alike, but have different types in an answer.
-type meaning uint8
+type meaning uint16
 
 const (
 	meansDuration  meaning = 1 << iota
@@ -36,6 +37,9 @@ const (
 	meansTimestamp         // it isn't only the text of one
 	meansJSON              // the text of a document, or of a part of one
 	meansPadded            // a parameter that needsPadding
+	meansInt               // of an int column, or cast to one
+	meansDouble            // likewise
+	meansNumber            // any other that SQL computes
 	meansItem              // a number or a text that was taken from JSON
 )
 
@@ -102,15 +106,38 @@ func (a *analysis) keepTypes(d *decoder, f form, name string) {
 		d.ofText = lang.KJSON
 	case isDuration && f.only(fromDuration|anyGiven): // as in coalesce(took, '0s')
 		d.ofText = lang.KDuration
+	case f.includes(meansTimestamp) && f.only(fromTimestamp|anyGiven):
+		d.ofText = lang.KTimestamp
+	case f.has(fromDay) && f.only(fromDay|anyGiven) && !f.has(fromTimeText):
+		d.ofText = lang.KDate
 	}
-	switch {
-	case f.has(fromBool) && f.only(fromBool|anyGiven), isDuration && f.only(fromDuration|anyGiven):
-		d.kind = d.ofNumbers
-	case f.includes(meansJSON) && f.only(fromJSON|anyGiven):
-		d.kind = lang.KJSON
-	}
+	d.kind = cmp.Or(d.kind, f.onlyKind())
 	d.hasTimestamps = f.includes(meansTimestamp)
 	d.isTyped, d.isPlainText = true, !d.hasTimestamps && !f.has(fromUint)
+}
+
+// onlyKind returns the type that all values are certain to have, or KNull. A stream needs it before its rows.
+func (f form) onlyKind() lang.Kind {
+	isWhole := !f.is(floating)
+	switch {
+	case f.origin == fromBool:
+		return lang.KBool
+	case f.meaning == meansDuration && f.only(fromDuration|fromNumberLiteral):
+		return lang.KDuration
+	case f.meaning == meansJSON && f.origin == fromJSON:
+		return lang.KJSON
+	case f.meaning == meansTimestamp && f.origin == fromTimestamp:
+		return lang.KTimestamp
+	case f.meaning&^meansCast == meansInt && f.only(fromNumber|fromAmount|fromDuration|fromNumberLiteral) && isWhole:
+		return lang.KInt
+	case f.meaning&^meansCast == meansDouble && f.only(fromNumber|fromAmount|fromDuration):
+		return lang.KDouble
+	case f.origin == fromUint:
+		return lang.KUint
+	case f.origin == fromBytes:
+		return lang.KBytes
+	}
+	return lang.KNull
 }
 
 // lookalikes names two of the form's types that SQLite stores alike, if it has such.
@@ -207,9 +234,7 @@ func (a *analysis) withType(e *ast.FuncCall, in *scope) form {
 	if !known {
 		name := a.nameOf(o)
 		d := a.decoderOf(o.form, name)
-		if a.keepTypes(&d, o.form, name); o.origin == fromUint {
-			d.kind = lang.KUint
-		}
+		a.keepTypes(&d, o.form, name)
 		number = len(a.decoders)
 		a.decoderNumbers[o.form], a.decoders = number, append(a.decoders, d)
 	}

@@ -57,6 +57,8 @@ func TestTypedExpressionsKeepTheirTypes(t *testing.T) {
 		"select coalesce(doc, '{}') -> 'a' -> '$' from t":                                           `json [[1]] [null]`,
 		"select json_array(with_type(flag)) ->> '$[0].value' from t":                                `int [1] [null]`,
 		"select with_type(id) ->> 'value' from t union select 3 order by with_type(id) ->> 'value'": `int [1] [2] [3]`,
+		"select coalesce(at, '1970-01-01T00:00:00.000Z') from t":                                    `timestamp ["2026-03-01T12:00:00Z"] ["1970-01-01T00:00:00Z"]`,
+		"select coalesce(day, '1970-01-01' || '') from t":                                           `date ["2026-03-01"] ["1970-01-01"]`,
 		"select sum(flag) from t":                                                                   `int [1]`,
 		"select coalesce(doc, '{}') from t":                                                         `json [{"a":[1]}] [{}]`,
 		"select doc -> 'a' from t":                                                                  `json [[1]] [null]`,
@@ -191,5 +193,25 @@ func TestWithTypeKnowsTheExcludedRow(t *testing.T) {
 		if !strings.Contains(got, `[["`+kind+`"]]`) {
 			t.Errorf("%s gives %s", column, got)
 		}
+	}
+}
+
+// A stream names its types before the first row, and clients decode by them.
+func TestTypedExpressionsKnowTheirTypesInAdvance(t *testing.T) {
+	g := groupOfEveryType(t)
+	wanted := map[string]string{
+		"coalesce(id, 0)": "int", "cast(sum(id) as integer)": "int", "cast(took as real)": "double",
+		"coalesce(id, 0.5)": "any", "coalesce(id, id / 2.0)": "any", "coalesce(flag, 'unknown')": "any", "coalesce(at, 'never')": "any",
+	}
+	for i, column := range strings.Fields("id flag took doc at big raw day price") {
+		wanted[column] = strings.Fields("int bool duration json timestamp uint bytes date decimal")[i]
+	}
+	for e, want := range wanted {
+		text := fmt.Sprintf("select %[1]s from t union all select %[1]s from t", e)
+		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{TypedExpressions: true}))
+		if got := rows.Columns()[0].Type; got != want {
+			t.Errorf("%s has the type %s, want %s", e, got, want)
+		}
+		rows.Close()
 	}
 }

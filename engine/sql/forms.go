@@ -72,7 +72,13 @@ const (
 func (o origin) has(some origin) bool  { return o&some != 0 }
 func (o origin) only(some origin) bool { return o != 0 && o&^some == 0 }
 
-func formOf(o origin) form { return form{origin: o, layout: anyLayout} }
+func formOf(o origin) form {
+	f := form{origin: o, layout: anyLayout}
+	if o.has(fromNumber) {
+		f.meaning = meansNumber
+	}
+	return f
+}
 
 // or returns the form of an expression that has the values of both.
 func (f form) or(g form) form {
@@ -100,8 +106,10 @@ func formOfKind(kind lang.Kind, column string) form {
 		f.layout = dayLayout
 	case lang.KDecimal:
 		f.traits = strict
+	case lang.KInt:
+		f.meaning = meansInt
 	case lang.KDouble:
-		f.traits = floating
+		f.traits, f.meaning = floating, meansDouble
 	case lang.KJSON:
 		f.document, f.meaning = true, meansJSON
 	case lang.KDuration:
@@ -341,7 +349,14 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 		}
 		a.asNanoseconds(o, false)
 		number := f.asSum()
-		number.meaning = meansCast
+		switch number.meaning = meansCast; {
+		case strings.Contains(typ, "int"):
+			number.meaning |= meansInt
+		case doubleType.MatchString(typ):
+			number.meaning |= meansDouble
+		default:
+			number.meaning |= meansNumber
+		}
 		return number
 	case f.has(anyInstant) && !f.has(fromNumber):
 		return form{origin: f.origin | fromTimeText, layout: f.layout} // any text may be compared with it

@@ -23,7 +23,7 @@ func (f form) asSum() form {
 		return f.asAmount()
 	}
 	sum := formOf(unit)
-	if sum.meaning = meansCast; f.includes(meansDuration) && unit == fromDuration {
+	if sum.meaning = meansCast | meansNumber; f.includes(meansDuration) && unit == fromDuration {
 		sum.meaning = meansDuration
 	}
 	return sum
@@ -55,7 +55,7 @@ func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
 		return formOf(fromNumber | fromYear)
 	case e.Op == ast.OpMul && x.includes(meansDuration) && y.includes(meansDuration):
 		square := both.asSum()
-		square.meaning = meansCast
+		square.meaning = meansCast | meansNumber
 		return square
 	case adds, e.Op == ast.OpMul && both.has(fromDuration):
 		return both.asSum()
