@@ -94,6 +94,8 @@ func (m *Machine) applyCommand(cmd []byte) error {
 			err = m.applyFormat()
 		case entry.KindBegin:
 			err = m.applyBegin()
+		case entry.KindTick:
+			err = m.applyTick()
 		}
 	}
 	// The log protects its entries with checksums, so a corrupt entry is corrupt on every

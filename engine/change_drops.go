@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"lockstep/engine/dedup"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/record"
 	"lockstep/engine/rows"
@@ -39,10 +40,10 @@ type drops struct {
 func (d *drop) key() []byte { return binary.BigEndian.AppendUint64(keyspace.DropsPrefix(), d.number) }
 
 // leftMillis returns how long the drop is still kept. A day must pass on both clocks: tx.now
-// can jump ahead, and the retention clock gains if timestamps go back and forth. The retention
-// clock stands still in a quiet group, whose primary therefore purges the drop.
-func (d *drop) leftMillis(now, clock int64) int64 {
-	return dropMillis - min(now-d.millis, clock-d.clock)
+// can jump ahead, and the retention clock gains if timestamps go back and forth.
+// tx.now stands still in a quiet group, whose primary therefore purges the drop.
+func (d *drop) leftMillis(now int64, r *dedup.Retention) int64 {
+	return dropMillis - min(now-d.millis, r.Age(d.clock))
 }
 
 func (d *drop) indexes() (ids []uint32) {
@@ -95,7 +96,7 @@ func (m *Machine) expireDrops() {
 	list, bytes := m.drops.list, m.drops.bytes
 	for ; len(list) > 0; list = list[1:] {
 		d := list[0]
-		if len(list) <= maxDrops && bytes <= maxDropBytes && d.leftMillis(m.nowMillis, m.retention.Clock()) > 0 {
+		if len(list) <= maxDrops && bytes <= maxDropBytes && d.leftMillis(m.nowMillis, &m.retention) > 0 {
 			break
 		}
 		bytes -= d.bytes

@@ -22,6 +22,7 @@ type Drop struct {
 	Name       string // TABLE or TABLE.COLUMN
 	Revision   uint64 // that dropped it
 	TimeMillis int64  // tx.now of that revision
+	AgeMillis  int64  // by the retention clock, which also moves in a quiet group
 	LeftMillis int64  // it is kept at least this long after the view's last entry
 	Relaxed    bool   // the column was required, and may come back as an optional one
 	// EndMillis is when the primary purges it; 0 in a format that can't.
@@ -33,7 +34,8 @@ func (v *View) Drops() ([]Drop, error) {
 	ds, err := loadDrops(v.reader)
 	var list []Drop
 	for _, d := range ds.list {
-		one := Drop{Name: ds.name(d, v.compiled), Revision: d.revision, TimeMillis: d.millis, LeftMillis: d.leftMillis(v.pos.NowMillis, v.retention.Clock())}
+		one := Drop{Name: ds.name(d, v.compiled), Revision: d.revision, TimeMillis: d.millis, LeftMillis: d.leftMillis(v.pos.NowMillis, &v.retention)}
+		one.AgeMillis = v.retention.Age(d.clock)
 		if v.pos.Format >= FormatGuards {
 			one.EndMillis = d.millis + dropMillis
 		}

@@ -9,6 +9,10 @@ import (
 func (m *Machine) advance(stamp int64) {
 	m.tick(stamp)
 	m.retention.Advance(stamp)
+	m.expire()
+}
+
+func (m *Machine) expire() {
 	m.expireDrops()
 	m.parts.Claims.Expire(m.nowMillis)
 	if before := m.feedKept.Trim(m.retention.Clock()); before > 0 {

@@ -98,7 +98,10 @@ func (m *Machine) closeRecord() { m.written += m.feed.Close(m.retention.Clock())
 // trimFeed deletes the records before a revision.
 func (m *Machine) trimFeed(before uint64) {
 	from := before
-	if m.history.on {
+	switch {
+	case before > m.revision: // a tick has ended the last record
+		m.restartHistory()
+	case m.history.on:
 		from-- // this record has the time of the earliest revision
 		m.trimHistory(from)
 	}

@@ -79,11 +79,15 @@ func (m *Machine) encodeState(dst []byte) []byte {
 	dst = append(dst, m.digest[:]...)
 	dst = m.feedKept.Append(m.retention.Append(dst))
 	// Fields that most groups lack are stored last, and only if they are set.
-	if m.incarnation > 0 || m.settings > 0 {
+	ticked := m.retention.Ticked()
+	if m.incarnation > 0 || m.settings > 0 || ticked > 0 {
 		dst = binary.AppendUvarint(dst, m.incarnation)
 	}
-	if m.settings > 0 {
+	if m.settings > 0 || ticked > 0 {
 		dst = record.AppendNumbers(dst, m.settings, uint64(m.retention.Configured()))
+	}
+	if ticked > 0 {
+		dst = binary.AppendUvarint(dst, uint64(ticked))
 	}
 	return dst
 }
@@ -109,7 +113,10 @@ func (m *Machine) decodeState(src []byte) error {
 			m.settings = d.UpTo(keyspace.MaxCounter)
 			m.retention.Configure(int64(d.UpTo(keyspace.MaxCounter)))
 		}
-		if m.incarnation == 0 && m.settings == 0 {
+		if len(d.Rest()) > 0 && m.format >= FormatTenants {
+			m.retention.SetTicked(int64(d.UpTo(keyspace.MaxCounter)))
+		}
+		if m.incarnation == 0 && m.settings == 0 && m.retention.Ticked() == 0 {
 			d.Fail()
 		}
 	}

@@ -148,6 +148,9 @@ type Position struct {
 	Prepared, Coordinated int
 	// FilesDueMillis is when files have work for file.Housekeep, or 0. Views leave it 0.
 	FilesDueMillis int64
+	// ClockMillis is the retention clock. TickWaitMillis is how long the primary should wait before it logs an
+	// entry.Tick, or 0 while nothing can expire. Only a Machine's is complete.
+	ClockMillis, TickWaitMillis int64
 }
 
 func (o *Options) memory() func() int {
@@ -165,6 +168,7 @@ func (m *Machine) Position() Position {
 		Settings: m.settings, KeyRetentionMillis: m.retention.Span(),
 		Access: m.access.version, AccessPrint: m.access.print, Feed: m.feed.Extent().On, Format: m.format,
 		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(), FilesDueMillis: m.filesDue,
+		ClockMillis: m.retention.Clock(), TickWaitMillis: m.tickWait(),
 	}
 }
 

@@ -70,7 +70,7 @@ func topicEnvAt(pos Position, r *dedup.Retention, c *program.Compiled, groupStar
 		Schema: c, MessageSpace: keyspace.Messages, StateSpace: keyspace.Topics,
 		Guards: pos.Format >= FormatGuards, KeepsMark: pos.Format >= FormatTenants, Recreated: groupStart > 0,
 		Revision: pos.Revision, Incarnation: pos.Incarnation,
-		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.Clock(), KeepIDsMillis: r.Span(),
+		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.Clock() - r.Ticked(), TickedMillis: r.Ticked(), KeepIDsMillis: r.KeepMillis(),
 	}
 }
 

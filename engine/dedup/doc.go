@@ -15,10 +15,10 @@
 // [FindStored].
 //
 // [Retention] decides how long outcomes stay. It groups them into buckets by a clock of its own, and
-// a bucket is dropped as a whole.
+// a bucket is dropped as a whole. Ticks move that clock in a quiet group (ticks.go).
 //
 // # What it never does
 //
-// It reads no clock: time comes from the timestamps of entries. Filters and the timing of commits
+// It reads no clock: time comes from the entries. Filters and the timing of commits
 // affect neither an answer nor a stored byte. It doesn't decide what a repeated id gets; the engine does.
 package dedup

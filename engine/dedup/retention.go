@@ -37,6 +37,7 @@ type bucket struct {
 type Retention struct {
 	clock      int64 // milliseconds
 	lastStamp  int64 // timestamp of the last entry, Unix milliseconds
+	ticked     int64 // see ticks.go
 	keptSince  int64 // clock since which every outcome is retained
 	buckets    []bucket
 	configured int64 // milliseconds, from the group's settings; 0: keyRetentionMillis

@@ -43,7 +43,7 @@ func (r *Reader) Reset(cmd []byte) (Kind, error) {
 
 func known(kind Kind) bool {
 	switch kind {
-	case KindBatch, KindSchema, KindCheckpoint, KindBackfill, KindFinish, KindVerdict, KindLanguage, KindAssign, KindSettings, KindIncarnation, KindAccess, KindCalls, KindSkip, KindFeed, KindFormat, KindBegin:
+	case KindBatch, KindSchema, KindCheckpoint, KindBackfill, KindFinish, KindVerdict, KindLanguage, KindAssign, KindSettings, KindIncarnation, KindAccess, KindCalls, KindSkip, KindFeed, KindFormat, KindBegin, KindTick:
 		return true
 	}
 	return false
@@ -213,6 +213,18 @@ func (r *Reader) Format() (Format, error) {
 	return f, r.bad
 }
 
+func (r *Reader) Tick() (Tick, error) {
+	var t Tick
+	t.Origin, t.TimeMillis = r.origin()
+	clock, millis := r.uvarint("clock"), r.uvarint("milliseconds")
+	if r.bad == nil && max(clock, millis) > MaxTimeMillis {
+		r.fail("clock")
+	}
+	t.ClockMillis, t.Millis = int64(clock), int64(millis)
+	r.end()
+	return t, r.bad
+}
+
 func (r *Reader) Begin() (Begin, error) {
 	var b Begin
 	b.Origin, b.TimeMillis = r.origin()
@@ -320,6 +332,8 @@ func Check(cmd []byte) error {
 		_, err = r.Feed()
 	case KindFormat:
 		_, err = r.Format()
+	case KindTick:
+		_, err = r.Tick()
 	case KindBegin:
 		_, err = r.Begin()
 	case KindSkip:

@@ -190,6 +190,11 @@ func (b *Begin) append(dst []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(dst, b.Revision), b.Epoch)
 }
 
+func (t *Tick) append(dst []byte) []byte {
+	dst = appendOrigin(append(dst, Version, byte(KindTick)), t.Origin, t.TimeMillis)
+	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(t.ClockMillis)), uint64(t.Millis))
+}
+
 func (s *Skip) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindSkip)), s.Origin, s.TimeMillis)
 	return appendText(binary.AppendUvarint(binary.AppendUvarint(dst, s.Index), s.Item), s.Reason)

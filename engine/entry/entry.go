@@ -221,6 +221,17 @@ type Begin struct {
 	Revision, Epoch uint64
 }
 
+// KindTick moves the retention clock of a quiet group. It needs format 9.
+const KindTick Kind = 24
+
+// Tick says that some time has passed on the primary's monotonic clock since it read the group's retention clock.
+type Tick struct {
+	Origin
+	TimeMillis  int64
+	ClockMillis int64 // that reading
+	Millis      int64
+}
+
 // KindSkip skips an entry or a transaction that no replica can execute.
 const KindSkip Kind = 20
 

@@ -40,6 +40,7 @@ func golden() map[string][]byte {
 		"feed":        entry.Encode(&entry.Feed{Origin: origin, TimeMillis: 9}),
 		"format":      entry.Encode(&entry.Format{Origin: origin, TimeMillis: 9, Version: 2}),
 		"begin":       entry.Encode(&entry.Begin{Origin: origin, TimeMillis: 9, Revision: 5_000_000_000, Epoch: 1_000_007}),
+		"tick":        entry.Encode(&entry.Tick{Origin: origin, TimeMillis: 9, ClockMillis: 70_000, Millis: 225_000}),
 		"skip":        entry.Encode(&entry.Skip{Origin: origin, TimeMillis: 9, Index: 70, Item: 3, Reason: "division"}),
 		"checkpoint":  entry.Encode(&entry.Checkpoint{Origin: origin, TimeMillis: 6, ID: 99, Contents: entry.ContentsScrubbed}),
 		"verdict": entry.Encode(&entry.Verdict{
@@ -110,7 +111,7 @@ func TestRestamp(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		back, err := entry.Restamp(nil, got, entry.Origin{Proposer: 0x0102030405060708, Sequence: 300}, map[string]int64{"schema": 5, "checkpoint": 6, "assign": 7, "backfill": 7, "finish": 8, "verdict": 7, "language": 8, "settings": 9, "incarnation": 9, "skip": 9, "access": 9, "feed": 9, "format": 9, "begin": 9}[name])
+		back, err := entry.Restamp(nil, got, entry.Origin{Proposer: 0x0102030405060708, Sequence: 300}, map[string]int64{"schema": 5, "checkpoint": 6, "assign": 7, "backfill": 7, "finish": 8, "verdict": 7, "language": 8, "settings": 9, "incarnation": 9, "skip": 9, "access": 9, "feed": 9, "format": 9, "begin": 9, "tick": 9}[name])
 		if err != nil || !bytes.Equal(back, cmd) || bytes.Equal(got, cmd) || entry.Check(got) != nil {
 			t.Errorf("%s: stamped and stamped back it is %x, was %x (%v)", name, back, cmd, err)
 		}
@@ -211,6 +212,12 @@ func reencode(t failer, cmd []byte) []byte {
 			return nil
 		}
 		return entry.Encode(&b)
+	case entry.KindTick:
+		tick, err := r.Tick()
+		if err != nil {
+			return nil
+		}
+		return entry.Encode(&tick)
 	case entry.KindSkip:
 		s, err := r.Skip()
 		if err != nil {

@@ -12,9 +12,10 @@ import (
 const (
 	// keptMillis and keptBytes limit the age and size of the change feed, by the
 	// retention clock. It is dropped in keptSegments pieces.
-	keptMillis   = 60 * 60 * 1000
-	keptBytes    = 1 << 30
-	keptSegments = 16
+	keptMillis    = 60 * 60 * 1000
+	keptBytes     = 1 << 30
+	keptSegments  = 16
+	segmentMillis = keptMillis / keptSegments
 )
 
 // Retention decides which records of the change feed are retained: those of the last
@@ -37,7 +38,7 @@ func (r *Retention) Earliest() uint64 {
 
 // add counts a record.
 func (r *Retention) add(revision uint64, clock int64, size int) {
-	if n := len(r.segments); n == 0 || r.segments[n-1].bytes >= keptBytes/keptSegments || clock-r.segments[n-1].start >= keptMillis/keptSegments {
+	if n := len(r.segments); n == 0 || r.segments[n-1].bytes >= keptBytes/keptSegments || clock-r.segments[n-1].start >= segmentMillis {
 		r.segments = append(r.segments, segment{first: revision, start: clock})
 	}
 	r.segments[len(r.segments)-1].bytes += int64(size)
@@ -56,6 +57,33 @@ func (r *Retention) Trim(clock int64) (before uint64) {
 		before = r.segments[0].first
 	}
 	return before
+}
+
+// Tick is called when a tick has moved the clock on from a reading. It ends the last segment, which in a quiet
+// group no later record would. next is the next revision.
+func (r *Retention) Tick(reading, clock int64, next uint64) {
+	if len(r.segments) == 0 {
+		return
+	}
+	last := r.segments[len(r.segments)-1]
+	for i := range r.segments {
+		if r.segments[i].start > reading { // its predecessor may have ended a moment ago
+			r.segments[i].start = clock
+		}
+	}
+	if last.bytes > 0 && clock-last.start >= segmentMillis/2 {
+		r.segments = append(r.segments, segment{first: next, start: clock})
+	}
+}
+
+// TickWait returns the milliseconds after which a tick helps records to end. It is 0 if there are none.
+func (r *Retention) TickWait() int64 {
+	for _, s := range r.segments {
+		if s.bytes > 0 {
+			return segmentMillis
+		}
+	}
+	return 0
 }
 
 // Append appends the stored form.

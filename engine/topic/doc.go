@@ -22,7 +22,7 @@
 // # Time
 //
 // Delays and retention use tx.now. Leases and ids use a clock that one entry moves by at most a
-// second, so leases don't expire during an outage, nor during a barrier. Nothing happens without an
+// second, so leases don't expire during an outage, nor during a barrier. Ids also get the time of ticks. Nothing happens without an
 // entry: Reader.Due tells the primary when to log housekeeping (housekeep.go).
 //
 // # What it never does

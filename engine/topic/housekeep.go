@@ -54,10 +54,10 @@ func (l *log) dueIn() int64 {
 }
 
 // sweepIn returns the milliseconds until there is something to delete. Ids expire only when other
-// entries move the clock, as those of transactions do.
+// entries or ticks move the clock, as those of transactions do.
 func (l *log) sweepIn(needed uint64) int64 {
 	const overdue = math.MinInt64
-	if l.garbage.count > 0 || l.ids.due(l.tx.ClockMillis-l.tx.KeepIDsMillis) {
+	if l.garbage.count > 0 || l.ids.due(l.idClock()-l.tx.KeepIDsMillis) {
 		return overdue
 	}
 	if needed <= l.first {
@@ -121,7 +121,7 @@ func (l *log) trim(needed uint64) {
 }
 
 func (l *log) forgetIDs() {
-	for at := range l.ids.drain(l.tx.ClockMillis - l.tx.KeepIDsMillis) {
+	for at := range l.ids.drain(l.idClock() - l.tx.KeepIDsMillis) {
 		var ids names
 		l.tx.get(l.ids.key(at), &ids)
 		for _, id := range ids {

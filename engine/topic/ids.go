@@ -98,8 +98,11 @@ func (l *log) rememberIDs(stored []string) {
 			ids = append(ids, name)
 		}
 		if len(ids) == recordMessages || len(ids) > 0 && i == len(stored)-1 {
-			l.ids.add(place{l.tx.ClockMillis, l.next + uint64(i)}, &ids)
+			l.ids.add(place{l.idClock(), l.next + uint64(i)}, &ids)
 			ids = ids[:0]
 		}
 	}
 }
+
+// idClock also counts the time in which the group was quiet. Leases don't, because that may have been an outage.
+func (l *log) idClock() int64 { return l.tx.ClockMillis + l.tx.TickedMillis }

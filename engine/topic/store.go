@@ -23,7 +23,8 @@ type Env struct {
 	NowMillis             int64 // tx.now
 	StampMillis           int64 // the primary's time at the last entry
 	ClockMillis           int64 // the clock that can't jump
-	KeepIDsMillis         int64 // by that clock
+	TickedMillis          int64 // what it has missed while the group was quiet
+	KeepIDsMillis         int64 // by the sum of both
 
 	Guards    bool  // the group has format 7
 	KeepsMark bool  // the group has format 9; see PauseMark

@@ -39,6 +39,7 @@ func (n *Node) listSubjects() subject.List {
 		n.check.Subject(),
 		dropSubject(),
 		n.mover.Subject(),
+		tickSubject(),
 	)
 }
 
@@ -149,6 +150,19 @@ func dropSubject() subject.Subject {
 		return s.watch.Step()
 	}
 	return subject.Subject{Name: "drops", ByItself: subject.Steps{OnPrimary: step}}
+}
+
+// tickSubject lets the past of quiet groups end. A cluster may have been restored for that past.
+func tickSubject() subject.Subject {
+	type state struct{ ticker *replica.Ticker } // only the replica's one loop uses it
+	step := func(c *replica.Replica) error {
+		s := replica.Local[state](c)
+		if s.ticker == nil {
+			s.ticker = c.NewTicker()
+		}
+		return s.ticker.Step()
+	}
+	return subject.Subject{Name: "ticks", Since: engine.FormatTenants, ByItself: subject.Steps{OnPrimary: step}}
 }
 
 // whenDue returns the steps with which each primary follows a schedule.

@@ -32,6 +32,8 @@ type Overrides struct {
 	Wall func() time.Time
 	// DropsAfter replaces time.After in the watch for drops, which ignores Wall on purpose.
 	DropsAfter func(time.Duration) <-chan time.Time
+	// TickSpeed makes the monotonic clock of ticks and erasures so many times faster; 0: it is not.
+	TickSpeed int
 	// VoterPatience is how long a voter of the system group may be silent before another node gets
 	// its vote.
 	//

@@ -105,7 +105,9 @@ func (w *DropWatch) due(drops []engine.Drop, groupMillis int64, now time.Time) (
 	for _, d := range drops {
 		end, seen := w.ends[d.Revision]
 		if !seen {
-			end = now.Add(max(time.Duration(d.EndMillis-groupMillis)*time.Millisecond, dropGrace))
+			// tx.now stands still in a quiet group. Without the age, each new primary would begin the day again.
+			left := d.EndMillis - max(groupMillis, d.TimeMillis+d.AgeMillis)
+			end = now.Add(max(millis(left), dropGrace))
 		}
 		if ends[d.Revision] = end; !now.Before(end) {
 			over = append(over, d)
