@@ -2107,6 +2107,26 @@ paths:
       responses:
         '200': {description: Those of the groups that the caller may see, content: {application/json: {schema: {$ref: '#/components/schemas/Moves'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/erasure:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [groups]
+      operationId: getErasure
+      summary: How far an erasure is, and what may still have its data
+      description: It asks all nodes. It needs an operator of the group, and format 9.
+      parameters:
+        - {name: revision, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Describe the first erasure that covers this revision, instead of the latest one'}
+      responses:
+        '200': {description: The erasure, content: {application/json: {schema: {$ref: '#/components/schemas/Erasure'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    post:
+      tags: [groups]
+      operationId: erase
+      summary: Begin to remove what the group has deleted so far from the disks of all nodes
+      description: Repeating it begins another erasure, and delays no earlier one.
+      responses:
+        '200': {description: The new erasure, content: {application/json: {schema: {$ref: '#/components/schemas/Erasure'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/moves/explain:
     post:
       tags: [policies]
@@ -2691,6 +2711,7 @@ components:
         last_copy: {type: string, enum: [stop, serve], description: 'What happens when copies fail one after the other'}
         replace_after: {type: string}
         moves: {type: string, enum: [manual, heal, balance], description: Which copies move to other nodes by themselves}
+        erase_every: {type: string, description: 'The time between two erasures, or never'}
         heal_after: {type: string, description: How long a node must be silent until its copies are replaced}
         heartbeat: {type: string}
         heartbeat_timeout: {type: string}
@@ -3219,6 +3240,39 @@ components:
         backup: {$ref: '#/components/schemas/ClusterBackup'}
         moves: {type: array, items: {$ref: '#/components/schemas/Move'}, description: 'The first 20 of /v1/moves, running and blocked ones first'}
         moves_paused: {type: boolean}
+    Erasure:
+      type: object
+      required: [group, status, revision, erased_revision, nodes, remains]
+      properties:
+        group: {type: string}
+        status: {type: string, enum: [none, waiting, cleaning, done], description: 'It waits for the past to end, and then the nodes clean their files'}
+        revision: {type: integer, format: int64, description: It erases what was deleted up to this revision}
+        erased_revision: {type: integer, format: int64, description: 'That of the latest erasure that is done, or 0'}
+        began: {type: string, format: date-time}
+        due: {type: string, format: date-time, description: When it is done at the latest if all nodes work}
+        finished: {type: string, format: date-time}
+        overdue: {type: boolean}
+        waits_for: {type: array, items: {type: string}, description: What the oldest waiting erasure waits for}
+        nodes: {type: array, items: {$ref: '#/components/schemas/NodeErasure'}}
+        remains: {type: array, items: {$ref: '#/components/schemas/Remainder'}}
+    NodeErasure:
+      type: object
+      required: [node, confirmed]
+      properties:
+        node: {type: string}
+        confirmed: {type: boolean}
+        detail: {type: string, description: 'What it does, or why it can''t'}
+    Remainder:
+      type: object
+      description: A place that may still have erased data. No erasure deletes it.
+      required: [kind]
+      properties:
+        kind: {type: string, description: 'Such as messages, backups, fork, mirror, set-aside data or absent node'}
+        name: {type: string}
+        node: {type: string}
+        count: {type: integer, format: int64}
+        until: {type: string, format: date-time, description: 'When it ends by itself, if that is known'}
+        do: {type: string}
     Moves:
       type: object
       required: [paused, moves, recent, modes, seen_by]

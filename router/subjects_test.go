@@ -11,6 +11,7 @@ import (
 	"lockstep/router/internal/callroutes"
 	"lockstep/router/internal/calls"
 	"lockstep/router/internal/clusterroutes"
+	"lockstep/router/internal/erasureroutes"
 	"lockstep/router/internal/moveroutes"
 	"lockstep/router/routes/admin"
 	"lockstep/router/routes/timers"
@@ -35,7 +36,8 @@ func subjectRoutes(cluster *router.FakeCluster) []router.Route {
 	services := admin.Services{Groups: cluster, Settings: cluster, Copies: cluster, Tasks: partly, Policies: partly}
 	noCalls := func(context.Context, string, bool) []calls.Report { return nil }
 	return slices.Concat(admin.Routes(services), topics.Routes(), timers.Routes(), callroutes.Routes(noCalls),
-		clusterroutes.Routes(struct{ clusterroutes.Logs }{}, partly), moveroutes.Routes(struct{ moveroutes.Mover }{}))
+		clusterroutes.Routes(struct{ clusterroutes.Logs }{}, partly), moveroutes.Routes(struct{ moveroutes.Mover }{}),
+		erasureroutes.Routes(struct{ erasureroutes.Eraser }{}))
 }
 
 func TestMain(m *testing.M) {

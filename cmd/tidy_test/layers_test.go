@@ -65,6 +65,7 @@ var layers = []string{
 	"router/node/internal/worlds",
 	"router/node/internal/planted",
 	"router/node", // the composition root
+	"router/node/internal/erasure",
 	"router/node/internal/shipping",
 	"router/node/internal/mover",
 	"router/node/internal/heal",
@@ -113,6 +114,7 @@ var layers = []string{
 	"router/routes/...",
 	"router/internal/callroutes",
 	"router/internal/clusterroutes",
+	"router/internal/erasureroutes",
 	"router/internal/moveroutes",
 	"router",
 	"router/internal/calls",

@@ -8,6 +8,7 @@ import (
 	"lockstep/engine"
 	"lockstep/router/node/across"
 	"lockstep/router/node/due"
+	"lockstep/router/node/internal/erasure"
 	"lockstep/router/node/internal/salvage"
 	"lockstep/router/node/internal/shipping"
 	"lockstep/router/node/internal/subject"
@@ -40,6 +41,7 @@ func (n *Node) listSubjects() subject.List {
 		dropSubject(),
 		n.mover.Subject(),
 		tickSubject(),
+		erasure.Subject(erasure.Deps{Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups}),
 	)
 }
 

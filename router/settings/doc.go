@@ -7,6 +7,7 @@
 //
 //	heartbeat, heartbeat_timeout, heartbeat_retries   when a node counts as unavailable
 //	last_copy, replace_after                          whether and when lost copies are replaced by witnesses
+//	erase_every                                       how often deleted data is removed from the disks
 //	moves, heal_after                                 whether and when copies move to other nodes by themselves
 //	key_retention                                     copied into the group's log, because execution depends on it
 //	timers_per_second                                 the most delayed calls and runs of schedules that a primary makes

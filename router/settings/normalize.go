@@ -37,7 +37,7 @@ func normal(key, text string) any {
 		if n, err := strconv.Atoi(text); err == nil {
 			return n
 		}
-	case "replace_after", "heartbeat", "heartbeat_timeout", "key_retention", KeyHealAfter:
+	case "replace_after", "heartbeat", "heartbeat_timeout", "key_retention", KeyHealAfter, KeyEraseEvery:
 		if _, err := time.ParseDuration(text); err == nil {
 			return text
 		}

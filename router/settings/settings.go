@@ -46,6 +46,8 @@ type Settings struct {
 	ReplaceAfter time.Duration
 	Supervision  supervision.Config
 	KeyRetention time.Duration
+	// EraseEvery is the time between two erasures, or 0.
+	EraseEvery time.Duration
 	// Moves says which copies move by themselves. HealAfter is how long a node must be silent for that.
 	Moves     string
 	HealAfter time.Duration
@@ -108,6 +110,7 @@ func forms() []form {
 		{"key_retention", func(raw json.RawMessage, s *Settings) error {
 			return span(raw, &s.KeyRetention, minKeyRetention, maxKeyRetention)
 		}, func(s *Settings) any { return Span(s.KeyRetention) }},
+		{KeyEraseEvery, readEraseEvery, showEraseEvery},
 		{KeyTimersPerSecond, func(raw json.RawMessage, s *Settings) error {
 			if err := json.Unmarshal(raw, &s.TimersPerSecond); err != nil || s.TimersPerSecond < 1 || s.TimersPerSecond > maxTimersPerSecond {
 				return fmt.Errorf("a whole number from 1 to %d is wanted; lockstep schedule pause stops timers", maxTimersPerSecond)
@@ -230,6 +233,7 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 	if s.Moves == "" { // see WithoutMoves
 		delete(out, KeyMoves)
 		delete(out, KeyHealAfter)
+		delete(out, KeyEraseEvery)
 	}
 	return json.Marshal(out)
 }

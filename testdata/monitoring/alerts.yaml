@@ -309,6 +309,14 @@ groups:
           summary: 'A copy of {{ $labels.group }} should move to another node, and cannot.'
           runbook: 'lockstep partition moves says why, and what to do.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepMoveBlocked'
+      - alert: LockstepErasureOverdue
+        expr: max by (group) (lockstep_erasure_overdue) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Deleted data of {{ $labels.group }} should be erased by now, and may still be on disks.'
+          runbook: 'lockstep group erase GROUP --status says what it waits for.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepErasureOverdue'
       - alert: LockstepClusterBackupUnchecked
         # LockstepClusterBackupOverdue finds that no node writes the backup.
         expr: max(lockstep_cluster_backup_check_age_seconds > lockstep_cluster_backup_check_max_age_seconds)

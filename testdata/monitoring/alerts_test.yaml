@@ -252,6 +252,16 @@ tests:
           summary: 'A copy of shop should move to another node, and cannot.',
           runbook: 'lockstep partition moves says why, and what to do.',
           runbook_url: '/alerts/LockstepMoveBlocked'}}]}
+  - name: An overdue erasure is reported, and one that still has time is not
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_erasure_overdue{group="clinic",instance="a"}', values: '1x10'}
+      - {series: 'lockstep_erasure_overdue{group="bank",instance="a"}', values: '0x10'}
+    alert_rule_test:
+      - {alertname: LockstepErasureOverdue, eval_time: 6m, exp_alerts: [{exp_labels: {severity: warning, group: clinic}, exp_annotations: {
+          summary: 'Deleted data of clinic should be erased by now, and may still be on disks.',
+          runbook: 'lockstep group erase GROUP --status says what it waits for.',
+          runbook_url: '/alerts/LockstepErasureOverdue'}}]}
   - name: A cluster without such backups has no alert
     interval: 1m
     input_series:

@@ -87,6 +87,14 @@ func (r recent) list(node string) (out []client.RecentCall) {
 	return out
 }
 
+// ForgetRecent forgets the aborted and the slow calls, because their ids and messages may have values of rows.
+func (t *Table) ForgetRecent() {
+	p := t.period.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.aborts, p.slow = nil, nil
+}
+
 // nearCall is the last call of a procedure that came near its budget.
 type nearCall struct {
 	procedure string

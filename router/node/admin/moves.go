@@ -28,7 +28,7 @@ func SettingsOfNewGroup(cat *catalog.Catalog, spec api.GroupSpec) map[string]any
 	return all
 }
 
-// dropIdleMoves removes the settings of moves if they have their defaults. An older format can't store
+// dropIdleMoves removes the settings of format 9 if they have their defaults. An older format can't store
 // them, and a client that sends back what it has read asks for nothing new.
 func dropIdleMoves(given map[string]any) {
 	defaults := settings.Defaults()
@@ -37,6 +37,9 @@ func dropIdleMoves(given map[string]any) {
 	}
 	if given[settings.KeyHealAfter] == settings.Span(defaults.HealAfter) {
 		delete(given, settings.KeyHealAfter)
+	}
+	if given[settings.KeyEraseEvery] == settings.Never {
+		delete(given, settings.KeyEraseEvery)
 	}
 }
 

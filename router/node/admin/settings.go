@@ -161,6 +161,7 @@ func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]an
 		{settings.KeyTimersPerSecond, engine.FormatTimers},
 		{settings.KeyMoves, engine.FormatTenants},
 		{settings.KeyHealAfter, engine.FormatTenants},
+		{settings.KeyEraseEvery, engine.FormatTenants},
 	} {
 		if _, ok := given[s.key]; ok && cat.Format < s.format {
 			return settingsProblem(group, []settings.Problem{{

@@ -9,6 +9,7 @@
 //	runs.json                 the Runs: how far this node and the others have got
 //	damaged/code              what --accept-loss must be, while the folder waits for a salvage
 //	damaged/CODE/             the logs and states as they were before an operator accepted a loss
+//	erased.json               the erasures that this node has done its part of
 //	failover.json             the latest failover that the node has heard of
 //	shards.json               the groups' names, and which data may have something that the cluster lacks
 //	raft/                     the logs of all groups

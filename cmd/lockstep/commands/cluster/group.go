@@ -21,7 +21,7 @@ import (
 func groupCommand(a *cli.App) *cobra.Command {
 	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups",
 		groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a),
-		salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a), groupFor(a))
+		salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a), groupErase(a), groupFor(a))
 }
 
 func groupCreate(a *cli.App) *cobra.Command {
@@ -204,6 +204,7 @@ list) is taken as it is, anything else as text.
   moves, heal_after              heal: copies on silent nodes are replaced;
                                  balance: healthy ones move too; manual: none
   key_retention                  how long clients' keys are kept
+  erase_every                    how often deleted data is removed from the disks
   timers_per_second              the most delayed calls and runs of schedules
   file_quota, file_folders       the space for files; quota and retention by folder
   update_windows                 when updates or heavy queries are refused`,

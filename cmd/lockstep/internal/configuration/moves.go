@@ -64,7 +64,7 @@ func (p *Plan) checkMoves(o *object) error {
 	if o.movesByItself() && decoded[groupSpec](o.doc).textSetting("last_copy") == settings.LastCopyServe {
 		return o.wrong("/settings/last_copy", "the group has moves=%s, which can't be combined with it: add the setting moves: manual", o.moves())
 	}
-	for _, key := range []string{settings.KeyMoves, settings.KeyHealAfter} {
+	for _, key := range []string{settings.KeyMoves, settings.KeyHealAfter, settings.KeyEraseEvery} {
 		if decoded[groupSpec](o.doc).Settings[key] != nil && p.cluster.format.Version < engine.FormatTenants {
 			return o.wrong("/settings/"+key, "it needs format %d: upgrade all nodes, then run lockstep cluster format %[1]d", engine.FormatTenants)
 		}

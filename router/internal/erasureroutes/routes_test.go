@@ -1,0 +1,23 @@
+package erasureroutes
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"lockstep/router"
+	"lockstep/router/api"
+	"lockstep/router/testkit/described"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestEveryMemberIsDescribed(t *testing.T) {
+	description, err := described.New(router.OpenAPI())
+	if err == nil {
+		err = description.CheckMembers(map[string]any{"Erasure": api.Erasure{}, "NodeErasure": api.NodeErasure{}, "Remainder": api.Remainder{}})
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}

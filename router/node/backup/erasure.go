@@ -1,0 +1,43 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"lockstep/router/backups"
+	"lockstep/router/node/clusterbackup"
+)
+
+// FilesOf returns all backups and logs of a group that this node can read, also those in backups of the whole cluster.
+func (bk *Manager) FilesOf(ctx context.Context, group string) (byPlace map[string][]backups.Backup, err error) {
+	if bk.backups == nil {
+		return nil, nil
+	}
+	folders, err := untilDone(ctx, func() ([]clusterbackup.Folder, error) { return clusterbackup.Folders(ctx, bk.backups) })
+	places := []*backups.Store{bk.backups}
+	for _, f := range folders {
+		if f.Place != bk.backups.Place() {
+			places = append(places, bk.backups.Within(f.Name))
+		}
+	}
+	byPlace = map[string][]backups.Backup{}
+	for _, place := range places {
+		files, unread := untilDone(ctx, func() ([]backups.Backup, error) { return filesIn(ctx, place, group) })
+		byPlace[place.Place()], err = files, errors.Join(err, unread)
+	}
+	return byPlace, err
+}
+
+func filesIn(ctx context.Context, place *backups.Store, group string) ([]backups.Backup, error) {
+	entries, err := place.Entries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	files := backups.Recordings(entries)
+	packed, errs := place.Members(ctx, backups.Packs(entries))
+	for _, m := range slices.Concat(packed...) {
+		files = append(files, m.Backup)
+	}
+	return slices.DeleteFunc(files, func(f backups.Backup) bool { return f.Group != group }), errors.Join(errs...)
+}

@@ -1,0 +1,25 @@
+// Package erasure removes what a group has deleted from the disks of all nodes.
+//
+// # How data flows
+//
+//	begin ─► the past ends, rows are swept ─► ready ─► each node cleans its files ─► all confirm ─► done
+//
+// The group's state has each erasure and its progress (engine.Erasures). So a new primary continues it, and every
+// copy can tell its status. The primary proposes the steps (primary.go). Once the state is ready, its live keys
+// have nothing that was deleted before the mark. The primary then asks every node of the cluster, again and again,
+// until all have confirmed. That includes nodes without a copy, because their log's files may remember one.
+//
+// A node rewrites its store, drops its log up to the mark, and scrubs the log's files (clean.go). Its copy goes on
+// working meanwhile. It notes the mark on disk only after all that, so a crash repeats the work. A node that was
+// away simply lacks that note. When all have confirmed, no copy has the data, so neither will any later one.
+//
+// # How it meets the rest
+//
+// It covers all tenants, and its status shows no values. A barrier or a paused cluster holds the primary's steps.
+// A fork has no erasures, and a restored or recovered group continues those of its state.
+//
+// # What it never does
+//
+// It deletes nothing that somebody may still want: messages, backups, forks and set-aside data are only
+// listed (remains.go). It shortens no retention.
+package erasure

@@ -1,0 +1,132 @@
+package erasure
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/engine"
+	"lockstep/router/api"
+	"lockstep/router/backups"
+	"lockstep/router/internal/erasureroutes"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/process"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+const (
+	name = "erasures"
+	// opErase asks a node about its part in an erasure. The document is a question.
+	opErase = "erase"
+	// askWait limits a round of questions. A node may have to list a bucket.
+	askWait = 8 * time.Second
+)
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self     *process.Process
+	Dir      *datadir.Dir
+	Catalog  *catalog.Store
+	Replicas *replica.Set
+	Remote   Remote
+	Backups  Backups
+}
+
+// Remote is implemented by remote.Caller.
+type Remote interface {
+	AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+}
+
+// Backups is implemented by backup.Manager.
+type Backups interface {
+	FilesOf(ctx context.Context, group string) (byPlace map[string][]backups.Backup, err error)
+}
+
+// Service is this node's part in all erasures.
+type Service struct {
+	Deps
+	cleaner *cleaner
+}
+
+// Subject returns the service's row.
+func Subject(d Deps) subject.Subject {
+	s := &Service{Deps: d, cleaner: newCleaner(d)}
+	return subject.Subject{
+		Name: name, Since: engine.FormatTenants,
+		Routes:       erasureroutes.Routes(s),
+		Questions:    subject.Questions{opErase: s.serveQuestion},
+		Collectors:   []prometheus.Collector{collector{s}},
+		ByItself:     subject.Steps{OnPrimary: s.step},
+		Run:          s.cleaner.run,
+		OnReplica:    s.cleaner.noteReplica,
+		DespitePause: "A node cleans its files only when a primary asks for it, and the pause holds that back.",
+		Report:       s.addToReport,
+		Troubles:     troubles,
+	}
+}
+
+// question describes an erasure to a node.
+type question struct {
+	Group   string         `json:"group"`
+	Shard   uint64         `json:"shard"`
+	Erasure engine.Erasure `json:"erasure"`
+	// Clean orders the node to do its part. List asks for the places on it that no erasure cleans.
+	Clean bool `json:"clean,omitempty"`
+	List  bool `json:"list,omitempty"`
+}
+
+type answer struct {
+	Confirmed bool            `json:"confirmed"`
+	Detail    string          `json:"detail,omitempty"`
+	Remains   []api.Remainder `json:"remains,omitempty"`
+	isAbsent  bool
+}
+
+func (s *Service) serveQuestion(ctx context.Context, asked remote.Question) (any, error) {
+	var q question
+	if err := json.Unmarshal([]byte(asked.Document), &q); err != nil {
+		return nil, err
+	}
+	return s.answer(ctx, q), nil
+}
+
+func (s *Service) answer(ctx context.Context, q question) (a answer) {
+	a.Confirmed, a.Detail = s.cleaner.progress(q)
+	if q.Clean && !a.Confirmed {
+		s.cleaner.order(q)
+	}
+	if q.List {
+		a.Remains = append(s.setAside(q), s.oldBackups(ctx, q)...)
+	}
+	return a
+}
+
+// askAll returns an answer for each node of the catalog.
+func (s *Service) askAll(ctx context.Context, cat *catalog.Catalog, q question) []answer {
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	document, _ := json.Marshal(q) // its types can't fail
+	answers := make([]answer, len(cat.Nodes))
+	var asking sync.WaitGroup
+	for i, row := range cat.Nodes {
+		asking.Go(func() {
+			if row.ID == s.Self.ID {
+				answers[i] = s.answer(ctx, q)
+				return
+			}
+			asked := remote.Question{Op: opErase, Group: q.Group, Document: string(document)}
+			if s.Remote.AskNode(ctx, row.ID, asked, &answers[i]) != nil {
+				answers[i] = answer{Detail: "it doesn't answer: start it, or remove it from the cluster and destroy its disk", isAbsent: true}
+			}
+		})
+	}
+	asking.Wait()
+	return answers
+}

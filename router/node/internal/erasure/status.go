@@ -1,0 +1,201 @@
+package erasure
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/engine"
+	"lockstep/engine/partition"
+	"lockstep/router/api"
+	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/replica"
+)
+
+// The nodes get this much time to clean their files. It is many times what they need without a fault.
+const (
+	cleaningTime       = 30 * time.Minute
+	cleaningTimePerGiB = 5 * time.Minute
+)
+
+func dueTime(c *replica.Replica, e engine.Erasure) time.Time {
+	gibibytes := time.Duration(c.State.DiskBytes() >> 30)
+	return timeOf(e.DueMillis).Add(cleaningTime + gibibytes*cleaningTimePerGiB).Truncate(time.Minute)
+}
+
+func timeOf(millis int64) time.Time {
+	if millis == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis).UTC().Truncate(time.Second)
+}
+
+func (s *Service) serving(group string) (*replica.Replica, error) {
+	if c := s.Replicas.Serving(group); c != nil {
+		return c, nil
+	}
+	return nil, &api.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group doesn't serve yet"}
+}
+
+// Begin implements erasureroutes.Eraser.
+func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) {
+	c, err := s.serving(group)
+	if err == nil {
+		err = c.CatchUp(ctx)
+	}
+	switch {
+	case err != nil:
+		return api.Erasure{}, err
+	case c.State.Compiled() == nil:
+		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: "the group has no schema yet, so it has deleted nothing"}
+	case c.ClusterPaused():
+		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: "a restored cluster erases nothing while it is paused: run lockstep cluster resume"}
+	}
+	if _, err := c.Operate(ctx, engine.BeginErasure()); err != nil {
+		return api.Erasure{}, err
+	}
+	return s.describe(ctx, c, 0)
+}
+
+// Status implements erasureroutes.Eraser.
+func (s *Service) Status(ctx context.Context, group string, revision uint64) (api.Erasure, error) {
+	c, err := s.serving(group)
+	if err == nil {
+		err = c.CatchUp(ctx) // an old state could call an earlier erasure the latest
+	}
+	if err != nil {
+		return api.Erasure{}, err
+	}
+	return s.describe(ctx, c, revision)
+}
+
+// covering returns the first erasure that covers a revision, or the zero one.
+func covering(all engine.Erasures, revision uint64) engine.Erasure {
+	if revision == 0 {
+		return latest(all)
+	}
+	list := slices.Concat([]engine.Erasure{all.Done}, unfinished(all))
+	if i := slices.IndexFunc(list, func(e engine.Erasure) bool { return e.Mark >= revision }); i >= 0 {
+		return list[i]
+	}
+	return engine.Erasure{}
+}
+
+func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uint64) (api.Erasure, error) {
+	view, err := c.State.View()
+	if err != nil {
+		return api.Erasure{}, err
+	}
+	out, e, err := describeState(ctx, view, revision)
+	view.Close()
+	if out.Group = c.Group; err != nil || e.Mark == 0 {
+		return out, err
+	}
+	if out.Status != api.ErasureDone {
+		out.Due = dueTime(c, e)
+		out.Overdue = s.Self.Clock.Now().After(out.Due)
+	}
+	cat := s.Catalog.Current()
+	out.Remains = append(out.Remains, elsewhere(cat, c.Group, e)...)
+	for i, a := range s.askAll(ctx, cat, question{Group: c.Group, Shard: c.Shard, Erasure: e, List: true}) {
+		node := api.NodeErasure{Node: cat.Nodes[i].Name, Confirmed: a.Confirmed, Detail: a.Detail}
+		if out.Status == api.ErasureDone { // a later copy was made of a clean one
+			node.Confirmed, node.Detail = true, ""
+		}
+		if a.isAbsent {
+			a.Remains = []api.Remainder{{Kind: api.RemainsOnNode, Node: node.Node, Do: "start it, so that its backups and set-aside data can be listed"}}
+		}
+		out.Nodes, out.Remains = append(out.Nodes, node), addNew(out.Remains, a.Remains)
+	}
+	return out, nil
+}
+
+// describeState returns what the group itself knows of an erasure.
+func describeState(ctx context.Context, view *partition.View, revision uint64) (api.Erasure, engine.Erasure, error) {
+	all, err := view.Erasures()
+	e := covering(all, revision)
+	out := api.Erasure{
+		Status: api.ErasureNone, Revision: e.Mark, ErasedRevision: all.Done.Mark, Began: timeOf(e.BeganMillis), Finished: timeOf(e.DoneMillis),
+		Nodes: []api.NodeErasure{}, Remains: []api.Remainder{},
+	}
+	switch {
+	case err != nil || e.Mark == 0:
+		return out, e, err
+	case e.DoneRevision != 0:
+		out.Status = api.ErasureDone
+	case e.ReadyRevision != 0:
+		out.Status = api.ErasureCleaning
+	default:
+		out.Status = api.ErasureWaiting
+		if _, out.WaitsFor, err = view.NextErasureStep(); err != nil {
+			return out, e, err
+		}
+	}
+	inState, err := view.ErasureLeftovers(e, ctx.Done())
+	for _, l := range inState {
+		out.Remains = append(out.Remains, api.Remainder{Kind: l.Kind, Name: l.Name, Count: l.Count, Until: timeOf(l.UntilMillis)})
+	}
+	return out, e, err
+}
+
+// overdue returns the groups that this node leads, and whether each has an erasure that is late.
+func (s *Service) overdue() map[string]bool {
+	late := map[string]bool{}
+	for _, c := range s.Replicas.All() {
+		if due := replica.Local[lead](c).dueMillis.Load(); due != 0 && c.Log.IsLeader() {
+			late[c.Group] = s.Self.Clock.Now().UnixMilli() > due
+		}
+	}
+	return late
+}
+
+// addToReport lists the groups whose erasure is late.
+func (s *Service) addToReport(r *monitor.NodeReport) {
+	var groups []string
+	for group, isLate := range s.overdue() {
+		if isLate {
+			groups = append(groups, group)
+		}
+	}
+	if slices.Sort(groups); groups != nil {
+		r.Subjects[name], _ = json.Marshal(groups) // strings can't fail
+	}
+}
+
+func troubles(c subject.Cluster) (all []api.Trouble) {
+	for i := range c.Reports {
+		var groups []string
+		_ = json.Unmarshal(c.Reports[i].Subjects[name], &groups) // most nodes report none
+		for _, group := range groups {
+			all = append(all, api.Trouble{
+				Severity: api.Warning, Group: group, What: fmt.Sprintf("an erasure of %s is overdue", group),
+				Affects: "deleted data may still be on disks", Do: fmt.Sprintf("lockstep group erase %s --status", group),
+			})
+		}
+	}
+	return all
+}
+
+type collector struct{ service *Service }
+
+func (collector) desc() *prometheus.Desc {
+	const help = "1 if an erasure of the group should be done by now, and 0 if it still has time. The primary reports it while one is unfinished."
+	return prometheus.NewDesc("lockstep_erasure_overdue", help, []string{"group"}, nil)
+}
+
+func (c collector) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc() }
+
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	for group, isLate := range c.service.overdue() {
+		value := 0.0
+		if isLate {
+			value = 1
+		}
+		ch <- prometheus.MustNewConstMetric(c.desc(), prometheus.GaugeValue, value, group)
+	}
+}
