@@ -53,15 +53,15 @@ func (m *Machine) Apply(raw entry.Raw) (err error) {
 	if len(raw.Cmd) == 0 {
 		return nil
 	}
-	if err := errors.Join(m.applyCommand(raw.Cmd), m.store.failed(), m.err); err != nil {
+	if err := errors.Join(m.applyCommand(raw), m.store.failed(), m.err); err != nil {
 		return fmt.Errorf("apply entry %d: %w", raw.Index, err)
 	}
 	return nil
 }
 
-func (m *Machine) applyCommand(cmd []byte) error {
-	m.item = 0
-	kind, err := m.reader.Reset(cmd)
+func (m *Machine) applyCommand(raw entry.Raw) error {
+	m.entryIndex, m.item = raw.Index, 0
+	kind, err := m.reader.Reset(raw.Cmd)
 	if err == nil {
 		switch kind {
 		case entry.KindBatch, entry.KindCalls:
@@ -81,7 +81,7 @@ func (m *Machine) applyCommand(cmd []byte) error {
 		case entry.KindIncarnation:
 			err = m.applyIncarnation()
 		case entry.KindVerdict:
-			err = m.applyVerdict(cmd)
+			err = m.applyVerdict(raw.Cmd)
 		case entry.KindBackfill:
 			err = m.applyBackfill()
 		case entry.KindFinish:

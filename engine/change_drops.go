@@ -91,7 +91,7 @@ func (m *Machine) keepDrops(old *schema.Schema) {
 }
 
 // expireDrops gives up the drops that are too old or too many. The values of a column
-// disappear when their rows are written.
+// disappear when their rows are written, or in the sweep of an erasure.
 func (m *Machine) expireDrops() {
 	list, bytes := m.drops.list, m.drops.bytes
 	for ; len(list) > 0; list = list[1:] {
@@ -157,7 +157,7 @@ func (m *Machine) deleteUnused(tables, indexes []uint32) {
 	}
 	for _, id := range tables {
 		if !usedTables[id] {
-			keyspace.DeletePrefix(m.batch, keyspace.Prefix(keyspace.Rows, id))
+			m.rows.DropRows(m.batch, keyspace.Prefix(keyspace.Rows, id))
 		}
 	}
 	for _, id := range indexes {

@@ -42,6 +42,7 @@
 //	topic        messages and consumers (topics.go)
 //	timer        schedules and delayed calls (timers.go), and the removal of expired rows (expiry.go)
 //	file         files, which are uploaded in pieces (files.go)
+//	erase        erasures, which end all traces of deleted data (erase*.go)
 //
 // # Several cores
 //

@@ -127,7 +127,7 @@ func (m *Machine) Resume() (did bool, err error) {
 	}()
 	m.dirty = true
 	if !m.fault.skips(0) {
-		if err := m.applyCommand(raw.Cmd); err != nil {
+		if err := m.applyCommand(raw); err != nil {
 			return false, fmt.Errorf("apply entry %d: %w", raw.Index, err)
 		}
 	}

@@ -84,7 +84,10 @@ func (m *Machine) recordChanges(id []byte) {
 
 func (m *Machine) recordChange(t *schema.Table, u *overlay.Change) {
 	var original []byte
-	if m.history.on && !u.Old.IsNull() && m.history.narrowedAfter(t.ID, u.OldRevision) {
+	switch narrowed := m.history.on && !u.Old.IsNull() && m.history.narrowedAfter(t.ID, u.OldRevision); {
+	case narrowed && m.format >= FormatTenants:
+		original = u.OldStored // a sweep may have stripped the row since the last commit
+	case narrowed:
 		// The store has this row, because a commit precedes every schema change.
 		stored, ok, err := m.store.Store.Get([]byte(u.Slot.Key), nil)
 		original, m.err = stored, cmp.Or(m.err, err, keyspace.Missing(ok, "old row of a change"))

@@ -106,6 +106,7 @@ type Machine struct {
 	lastBackfill uint64 // the index of its entry, if the next one may overlap its commit
 
 	// Buffers for the entry that is being applied.
+	entryIndex  uint64 // unlike index, it is right for a postponed entry too
 	reader      entry.Reader
 	items       []entry.Item
 	item        int // the transaction being executed, counted from 1; 0: none

@@ -88,6 +88,8 @@ func (b *overBatch) save() {
 func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 	p, constants := &b.progress, string(value.AppendJSON(nil, b.Constants))
 	starts, unfinished := b.Run == p.number+1, p.number > 0 && !p.done
+	// In an older format, only a fork without history has a digest. Older programs take that for other params.
+	sameParams := constants == p.constants || b.e.callers.format >= FormatTenants && digestOfParams(constants) == p.constants
 	switch {
 	case starts && unfinished && !b.e.callers.mayDiscard(who, b.judgedAt, p.starter):
 		return anothersRun(p.number), nil
@@ -108,9 +110,9 @@ func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 		return runConflict("%s", b.doubt), nil
 	case b.Run != p.number:
 		return runConflict("the latest run is number %d, not %d", p.number, b.Run), nil
-	case constants != p.constants && !b.e.callers.mayDiscard(who, b.judgedAt, p.starter): // they may be another tenant's
+	case !sameParams && !b.e.callers.mayDiscard(who, b.judgedAt, p.starter): // they may be another tenant's
 		return runConflict("the run was started with other params"), nil
-	case constants != p.constants:
+	case !sameParams:
 		return runConflict("the run was started with other params: %.200s", p.constants), nil
 	case p.done:
 		p.save(&b.e.rows, b.Over) // under the new name, if the procedure was renamed

@@ -2,7 +2,9 @@ package engine
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +24,7 @@ type runProgress struct {
 	number          int64
 	marks           int64  // names the marks of inserted rows; the revision of the first run
 	next, end       string // encoded keys: the rows from next on and before end are left
-	constants       string // JSON
+	constants       string // JSON, or its digest after an erasure
 	called, skipped int64
 	done            bool
 	time            value.Value // of the last batch
@@ -45,6 +47,30 @@ func (p *runProgress) markKey(tuple string) []byte {
 
 // mark distinguishes this run's marks from those of an abandoned run.
 func (p *runProgress) mark() []byte { return binary.AppendVarint(nil, p.number) }
+
+// erasedParams begins the digest that replaces the params of a finished run. No JSON begins like it.
+const erasedParams = "erased:"
+
+func digestOfParams(constants string) string {
+	sum := sha256.Sum256([]byte(constants))
+	return erasedParams + hex.EncodeToString(sum[:16])
+}
+
+func (p *runProgress) hasParams() bool {
+	isEmpty := p.constants == "" || p.constants == "null" || p.constants == "{}" || p.constants == "[]"
+	return !isEmpty && !strings.HasPrefix(p.constants, erasedParams)
+}
+
+// hasValues reports whether the record has keys of rows, or params.
+func (p *runProgress) hasValues() bool { return p.next != "" || p.end != "" || p.hasParams() }
+
+// forgetValues is for a finished run. A digest still tells a repeated command from one with other params.
+func (p *runProgress) forgetValues() {
+	p.next, p.end = "", ""
+	if p.hasParams() {
+		p.constants = digestOfParams(p.constants)
+	}
+}
 
 // loadRun returns the zero value if there was no run.
 func loadRun(rows *overlay.Overlay, o *program.Over) (runProgress, error) {

@@ -45,6 +45,8 @@ func (r *sqlRun) fields(c *record.Codec) {
 
 func (r *sqlRun) unfinished() bool { return r.Run > 0 && !r.Done && !r.abandoned }
 
+func (r *sqlRun) hasCursor() bool { return r.Next != "" || r.End != "" }
+
 // halfDone reports whether it has changed some rows, and has more to do.
 func (r *sqlRun) halfDone() bool { return r.unfinished() && (r.Changed > 0 || r.Chosen) }
 

@@ -22,6 +22,7 @@ var subjects = subjectTable{
 	topicSubject(),
 	timerSubject(),
 	fileSubject(),
+	eraseSubject(),
 }
 
 // subject is a kind of replicated state that changes through operations. Its row says what it does

@@ -11,12 +11,15 @@ import (
 // A schedule's run meets the marks of prepared parts row by row. It doesn't mark its table, because
 // then one held row would stop all others.
 
-func (h timerHost) walkOf(s *program.Schedule, r *timer.Progress) *rowWalk {
+func progressOf(s *program.Schedule, r *timer.Progress) runProgress {
 	// All runs of a schedule share their marks, so that the next one deletes those of an abandoned
 	// one. The sign keeps them apart from the marks of callers' runs.
 	marks := int64(AccessPrint([]byte(s.Name)) | 1<<63)
-	progress := runProgress{number: int64(r.Began), marks: marks, next: r.Next, end: r.End, called: r.Called}
-	return &rowWalk{Over: s.Over, e: h.executor, entry: h.entry, item: h.item, nowMillis: h.NowMillis, progress: progress}
+	return runProgress{number: int64(r.Began), marks: marks, next: r.Next, end: r.End, called: r.Called}
+}
+
+func (h timerHost) walkOf(s *program.Schedule, r *timer.Progress) *rowWalk {
+	return &rowWalk{Over: s.Over, e: h.executor, entry: h.entry, item: h.item, nowMillis: h.NowMillis, progress: progressOf(s, r)}
 }
 
 func (h timerHost) EndOf(s *program.Schedule) (string, error) {

@@ -63,6 +63,9 @@ func (r *Retention) Span() int64 {
 	return r.configured
 }
 
+// LongestMillis returns about how long an outcome stays at most, because its bucket ends as a whole.
+func (r *Retention) LongestMillis() int64 { return r.Span() + r.Span()/bucketsKept }
+
 // Advance moves the clock at the beginning of an entry.
 func (r *Retention) Advance(stamp int64) {
 	if r.lastStamp != 0 {

@@ -3,6 +3,7 @@ package feed
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"lockstep/engine/keyspace"
 	"lockstep/engine/record"
@@ -17,6 +18,9 @@ const (
 	keptSegments  = 16
 	segmentMillis = keptMillis / keptSegments
 )
+
+// LongestMillis is about how long a record stays at most, by the retention clock.
+const LongestMillis = keptMillis + segmentMillis
 
 // Retention decides which records of the change feed are retained: those of the last
 // hour by the retention clock, and at most 1 GiB. It drops whole segments.
@@ -34,6 +38,11 @@ func (r *Retention) Earliest() uint64 {
 		return 0
 	}
 	return r.segments[0].first
+}
+
+// HasUntil reports whether records up to a revision may be retained, apart from the one that has the time of the earliest revision.
+func (r *Retention) HasUntil(revision uint64) bool {
+	return slices.ContainsFunc(r.segments, func(s segment) bool { return s.first <= revision && s.bytes > 0 })
 }
 
 // add counts a record.

@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -226,6 +227,21 @@ func (o *Overlay) DropEntries(b keyspace.Batch, prefix []byte) {
 		if strings.HasPrefix(s.key, string(prefix)) {
 			s.value = nil
 		}
+	}
+}
+
+// DropRows deletes the rows with a prefix at the next commit, also those that Rewrite has changed since the last.
+// Their table must not be in the present schema.
+func (o *Overlay) DropRows(b keyspace.Batch, prefix []byte) {
+	keyspace.DeletePrefix(b, prefix)
+	var changed [][]byte
+	for _, d := range o.dirty {
+		if key := o.record(d.place).key(); bytes.HasPrefix(key, prefix) {
+			changed = append(changed, bytes.Clone(key))
+		}
+	}
+	for _, key := range changed {
+		o.Rewrite(key, nil)
 	}
 }
 

@@ -30,6 +30,15 @@ func (o *Overlay) ScanRows(t *schema.Table, low, high []byte, desc bool, visit f
 	})
 }
 
+// ScanStored visits the rows with keys in [low, high) in their stored form, which needs no schema. Like Rewrite, it
+// releases all slots. Key and row are valid during the call, and must not be changed.
+func (o *Overlay) ScanStored(low, high []byte, visit func(key, stored []byte) (more bool, err error)) error {
+	o.Release()
+	o.order()
+	changes := between(&o.sorted.rows, low, high, false, func(changedRow) bool { return true })
+	return merge(o, low, high, false, changes, visit)
+}
+
 // ScanEntries visits the entries with keys in [low, high), as the present item sees them. Key and
 // value are valid during the call, and must not be changed.
 func (o *Overlay) ScanEntries(low, high []byte, desc bool, visit func(key, value []byte) (more bool, err error)) error {
