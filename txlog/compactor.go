@@ -134,6 +134,14 @@ func (k *compactor) retain(from uint64, lasting time.Duration) {
 	}
 }
 
+// retains reports whether an entry up to an index is kept for another replica.
+func (k *compactor) retains(index uint64) bool {
+	now := time.Now()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.ContainsFunc(k.retained, func(n retention) bool { return n.from <= index && n.until.After(now) })
+}
+
 func (k *compactor) run() {
 	for {
 		select {
@@ -157,12 +165,16 @@ func (k *compactor) run() {
 
 // flushAhead leaves little to do for Sync, during which no entry is applied.
 func (k *compactor) flushAhead() {
-	if sm, ok := k.group.machine.sm.(interface{ Flush() error }); ok {
-		_ = sm.Flush() // Sync reports a failure
-	}
+	k.flush()
 	select {
 	case <-k.want: // entries that were applied meanwhile have asked again
 	default:
+	}
+}
+
+func (k *compactor) flush() {
+	if sm, ok := k.group.machine.sm.(interface{ Flush() error }); ok {
+		_ = sm.Flush() // Sync reports a failure
 	}
 }
 

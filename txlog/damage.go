@@ -247,7 +247,7 @@ func (h *Host) checkEntries(shard, replica, after uint64) error {
 		if errors.Is(err, raftio.ErrNoSavedLog) {
 			return nil
 		}
-		pointers := s.ILogDB.(*largeStore).ILogDB
+		pointers := s.large().ILogDB
 		for next, end := after+1, state.FirstIndex+state.EntryCount; err == nil && next < end; {
 			var entries []raftpb.Entry // for end+1, see between
 			if entries, _, err = pointers.IterateEntries(nil, 0, shard, replica, next, end+1, readLogBytes); err == nil && (len(entries) == 0 || entries[0].Index != next) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cockroachdb/pebble"
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/raftpb"
 )
@@ -99,3 +100,21 @@ func RecordSnapshot(h *Host, shard, replica, index uint64, received bool) error 
 	}
 	return h.store.SaveSnapshots(updates)
 }
+
+// PebbleOf returns the database of a host's log.
+func PebbleOf(h *Host) (*pebble.DB, error) { return h.store.large().pebble() }
+
+// StoreFolder returns the folder with a host's store, large entries and snapshots.
+func StoreFolder(h *Host) string { return h.store.large().dir }
+
+// InterruptWipe does only the first write of RemoveData, as far as it matters: the store forgets the replica.
+func InterruptWipe(h *Host, shard, replica uint64) error {
+	db, err := PebbleOf(h)
+	if err != nil {
+		return err
+	}
+	return db.Delete(storeKey("\x06\x06\x00\x00", replicaKey{shard, replica}), pebble.Sync)
+}
+
+// Retain makes a replica keep its log from an entry on, as for one that it sends the state.
+func Retain(g *Group, from uint64) { g.compactor.retain(from, retainTime) }

@@ -40,6 +40,8 @@ type Host struct {
 	groups map[uint64]*Group
 	closed bool
 
+	scrubs chan struct{} // full during a Scrub
+
 	closing sync.Map // by shard, the stopped groups whose state machines may still be open
 
 	reading sync.RWMutex // held shared while the log store is read outside the library
@@ -65,7 +67,7 @@ func Open(cfg Config) (*Host, error) {
 		unlock()
 		return nil, fmt.Errorf("txlog: opening %s: %w", cfg.Dir, err)
 	}
-	h := &Host{cfg: cfg, registry: newRegistry(), unlock: unlock, groups: map[uint64]*Group{}}
+	h := &Host{cfg: cfg, registry: newRegistry(), unlock: unlock, groups: map[uint64]*Group{}, scrubs: make(chan struct{}, 1)}
 	h.events = newEventQueue(cfg.OnEvent, cfg.Log)
 	h.withheld, h.catchUp, h.grace = newWithholding(h.copyPatience()), newCatchUp(h.applied), newElectionGrace(h.election(), h.withoutVote)
 	h.withheld.votes, h.catchUp.refuses = h.registry.votes, h.refuses

@@ -171,8 +171,10 @@ func (s *largeStore) write(path string, entries []*raftpb.Entry) (err error) {
 	return f.Sync()
 }
 
-func (s *largeStore) syncDir() error {
-	dir, err := s.fs.OpenDir(s.dir)
+func (s *largeStore) syncDir() error { return syncDir(s.fs, s.dir) }
+
+func syncDir(disk vfs.FS, path string) error {
+	dir, err := disk.OpenDir(path)
 	if err != nil {
 		return err
 	}
@@ -228,13 +230,44 @@ func (s *largeStore) RemoveEntriesTo(shard, replica, index uint64) error {
 		return err
 	}
 	s.removing.Go(func() {
-		if err := s.remove(func(key replicaKey, first uint64) bool {
-			return key == replicaKey{shard, replica} && first+largeFileIndexes <= index
-		}); err != nil {
+		if err := s.removeBefore(replicaKey{shard, replica}, index); err != nil {
 			s.host.notRemoved(err)
 		}
 	})
 	return nil
+}
+
+// dropBefore is a RemoveEntriesTo that returns when the files are durably removed.
+func (s *largeStore) dropBefore(key replicaKey, index uint64) error {
+	if err := s.ILogDB.RemoveEntriesTo(key.shard, key.replica, index); err != nil {
+		return err
+	}
+	if err := s.removeBefore(key, index); err != nil {
+		return err
+	}
+	return s.syncDir()
+}
+
+// removeBefore deletes the files of a replica that end before an index.
+func (s *largeStore) removeBefore(of replicaKey, index uint64) error {
+	return s.remove(func(key replicaKey, first uint64) bool { return key == of && first+largeFileIndexes <= index })
+}
+
+// oldestFiles returns the first index of each replica's oldest file.
+func (s *largeStore) oldestFiles() (firstIndexes, error) {
+	oldest := firstIndexes{}
+	names, err := s.fs.List(s.dir)
+	for _, name := range names {
+		if key, first, ok := parseLargeName(name); ok {
+			oldest[key] = min(oldest.first(key), first)
+		}
+	}
+	return oldest, err
+}
+
+func parseLargeName(name string) (key replicaKey, first uint64, ok bool) {
+	_, err := fmt.Sscanf(name, largeFileName, &key.shard, &key.replica, &first)
+	return key, first, err == nil
 }
 
 // RemoveNodeData deletes a replica's log.
@@ -251,9 +284,8 @@ func (s *largeStore) remove(unused func(key replicaKey, first uint64) bool) erro
 	names, err := s.fs.List(s.dir)
 	s.reading.Unlock()
 	for _, name := range names {
-		var key replicaKey
-		var first uint64
-		if _, other := fmt.Sscanf(name, largeFileName, &key.shard, &key.replica, &first); other != nil || !unused(key, first) {
+		key, first, ok := parseLargeName(name)
+		if !ok || !unused(key, first) {
 			continue
 		}
 		if failed := s.fs.Remove(s.path(key, first)); !errors.Is(failed, fs.ErrNotExist) {

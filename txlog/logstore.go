@@ -102,6 +102,7 @@ type logStore struct {
 	late        *lateCommits // nil: an index is held back until the next write
 	unsealed    atomic.Bool  // see Host.Unsealed
 	sealing     sync.Mutex
+	wiping      sync.Mutex // held during RemoveNodeData
 
 	// The library's workers hold writing shared, this wrapper's writes for groups hold it alone. Otherwise
 	// an old vote could overwrite a newer one.
@@ -120,6 +121,9 @@ type hardState struct {
 	term      EntryID      // the last answer of readTerm; empty after a write that may have replaced the entry
 	removals  removals
 }
+
+// large returns the store below this one. That of a Host has one.
+func (s *logStore) large() *largeStore { return s.ILogDB.(*largeStore) }
 
 // votes reports whether the replica is a voter in its last snapshot.
 func (s *logStore) votes(shard, replica uint64) (bool, error) {
@@ -254,6 +258,8 @@ func (s *logStore) state(shard, replica uint64) raftpb.State {
 
 // RemoveNodeData deletes a replica's log.
 func (s *logStore) RemoveNodeData(shard, replica uint64) error {
+	s.wiping.Lock()
+	defer s.wiping.Unlock()
 	s.writing.Lock()
 	s.mu.Lock()
 	delete(s.replicas, replicaKey{shard, replica})

@@ -149,6 +149,18 @@ func (r *registry) others(shard uint64) map[uint64]NodeID {
 	return r.rest[shard]
 }
 
+// replicas returns the known members of a group.
+func (r *registry) replicas(shard uint64) (found []uint64) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for key := range r.nodes {
+		if key.shard == shard && !r.removed[key] {
+			found = append(found, key.replica)
+		}
+	}
+	return found
+}
+
 // withOneVoter returns the groups that have one voter with data, and other replicas.
 func (r *registry) withOneVoter() (shards []uint64) {
 	r.mu.RLock()

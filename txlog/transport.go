@@ -67,6 +67,8 @@ type transport struct {
 	began    time.Time
 	reading  chan raftpb.Message // heartbeats that confirm reads, see sendBeats
 
+	receiving sync.RWMutex // held shared while the library takes a chunk
+
 	mu     sync.Mutex
 	closed bool
 	links  map[*link]struct{}
@@ -204,6 +206,12 @@ const (
 	chunkRefused byte = 2
 )
 
+func (t *transport) takeChunk(chunk raftpb.Chunk) bool {
+	t.receiving.RLock()
+	defer t.receiving.RUnlock()
+	return t.chunks(chunk)
+}
+
 // receiveChunks hands the chunks of a snapshot to the library and answers each. If the disk is full
 // or broken, the library panics. That must stop the process, so the panic isn't recovered.
 func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
@@ -223,7 +231,7 @@ func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
 			_ = c.Send([]byte{chunkRefused})
 			return
 		}
-		if !t.chunks(chunk) {
+		if !t.takeChunk(chunk) {
 			_ = c.Send([]byte{chunkRefused})
 			return
 		}

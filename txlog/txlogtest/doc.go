@@ -5,6 +5,8 @@
 // Crash disconnects it first, and Restart starts it again with its directory. Everything ends with
 // the test.
 //
+// Search decodes all files of a host, to prove that an entry is on its disk or has left it.
+//
 // It is for tests of txlog and of packages built on it. It never sleeps for a fixed time, but
 // checks conditions at short intervals until a deadline.
 package txlogtest
