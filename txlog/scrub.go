@@ -234,7 +234,11 @@ func (s scrubbing) awaitDeletion(ctx context.Context, paths []string) error {
 				return nil, err
 			}
 		}
-		inUse, err := s.tables(ctx)
+		var inUse []string
+		err := s.use(ctx, func() (err error) {
+			inUse, err = s.tables()
+			return err
+		})
 		paths = slices.DeleteFunc(paths, func(path string) bool {
 			_, err := s.fs.Stat(path)
 			return errors.Is(err, fs.ErrNotExist) || slices.Contains(inUse, path)

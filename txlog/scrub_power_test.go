@@ -55,6 +55,10 @@ func (d *fadingDisk) whilePowered(f func()) {
 	}
 }
 
+func (*fadingDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40}, nil
+}
+
 func (d *fadingDisk) Create(name string) (vfs.File, error) {
 	f, err := d.MemFS.Create(name)
 	if err != nil || strings.HasSuffix(name, ".log") {

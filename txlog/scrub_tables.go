@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"slices"
 
@@ -94,15 +93,12 @@ func (s scrubbing) firstInTable(path string) (_ firstIndexes, err error) {
 	return found, errors.Join(iter.Error(), iter.Close())
 }
 
-// tables returns the paths of the tables that the store uses.
-func (s scrubbing) tables(ctx context.Context) (paths []string, err error) {
-	err = s.use(ctx, func() error {
-		levels, err := s.db.SSTables()
-		for _, table := range slices.Concat(levels...) {
-			paths = append(paths, s.fs.PathJoin(s.storeDir, table.FileNum.String()+".sst"))
-		}
-		return err
-	})
+// tables returns the paths of the tables that the store uses. The caller keeps that open.
+func (s scrubbing) tables() (paths []string, err error) {
+	levels, err := s.db.SSTables()
+	for _, table := range slices.Concat(levels...) {
+		paths = append(paths, s.fs.PathJoin(s.storeDir, table.FileNum.String()+".sst"))
+	}
 	return paths, err
 }
 
@@ -119,10 +115,14 @@ func (s scrubbing) rewriteTables(ctx context.Context) error {
 	}
 	var clean []string
 	err = s.until(ctx, "compactions have not removed the dropped entries: try again", func() (left []string, err error) {
-		if clean, err = s.tables(ctx); err != nil {
-			return nil, err
-		}
-		left, dropped, err := r.findDropped(ctx, clean)
+		var dropped map[replicaKey]droppedEntries
+		err = s.use(ctx, func() (err error) {
+			if clean, err = s.tables(); err != nil {
+				return err
+			}
+			left, dropped, err = r.findDropped(ctx, clean)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -151,27 +151,41 @@ type droppedEntries struct {
 	end    uint64   // the index after them
 }
 
-// findDropped returns the tables that have dropped entries, or that were replaced before they could be read.
-func (r rewriting) findDropped(ctx context.Context, tables []string) (left []string, dropped map[replicaKey]droppedEntries, err error) {
-	var now firstIndexes // a log may have begun since the start
-	err = r.use(ctx, func() (err error) {
-		now, err = r.firstEntries()
+// readTables reads those that are new and still in use. An iterator keeps the store from deleting one
+// meanwhile, which it tries only once, and some systems refuse for an open file.
+func (r rewriting) readTables(ctx context.Context, tables []string) (err error) {
+	keeping := r.db.NewIter(nil)
+	defer func() { err = errors.Join(err, keeping.Close()) }()
+	kept, err := r.tables()
+	if err != nil {
 		return err
-	})
+	}
+	for _, path := range tables {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if r.read[path] != nil || !slices.Contains(kept, path) {
+			continue
+		}
+		if r.read[path], err = r.firstInTable(path); err != nil {
+			return &NotScrubbedError{[]string{path}, fmt.Errorf("it can't be read, so check the disk: %w", err)}
+		}
+	}
+	return nil
+}
+
+// findDropped returns the tables that have dropped entries, or that were replaced before they could be read.
+// The caller keeps the store open.
+func (r rewriting) findDropped(ctx context.Context, tables []string) (left []string, dropped map[replicaKey]droppedEntries, err error) {
+	if err := r.readTables(ctx, tables); err != nil {
+		return nil, nil, err
+	}
+	now, err := r.firstEntries() // a log may have begun since the start
 	if err != nil {
 		return nil, nil, err
 	}
 	dropped = map[replicaKey]droppedEntries{}
 	for _, path := range tables {
-		if ctx.Err() != nil {
-			return nil, nil, context.Cause(ctx)
-		}
-		if r.read[path] == nil {
-			r.read[path], err = r.firstInTable(path)
-			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return nil, nil, &NotScrubbedError{[]string{path}, fmt.Errorf("it can't be read, so check the disk: %w", err)}
-			}
-		}
 		clean := r.read[path] != nil
 		for key, first := range r.read[path] {
 			if end := min(r.atStart.first(key), now.first(key)); first < end {

@@ -324,3 +324,34 @@ func TestEachKindOfReplicaDropsAndScrubs(t *testing.T) {
 	c.Propose("it goes on")
 	c.Same(txlog.DropMargin + 2)
 }
+
+// Journals fill and are reused, and the log is compacted as usual, while the same group is scrubbed again and again.
+func TestSlowScrubsOfABusyGroup(t *testing.T) {
+	c := txlogtest.Start(t, 1, txlogtest.Options{Host: func(_ int, c *txlog.Config) { c.SnapshotEntries = 150 }})
+	e := erasing{Cluster: c, t: t, disk: vfs.Default}
+	g, filler := c.Group(c.Leader()), slices.Repeat([]string{"filler|" + strings.Repeat(".", 40<<10)}, 10)
+	var secrets []string
+	for range 5 {
+		secret := rand.Text()
+		secrets = append(secrets, secret)
+		index := e.commit(g, secret)
+		e.expect(secret, ".log")
+		ctx, done := c.Context(), make(chan struct{})
+		go func() {
+			defer close(done)
+			if err := errors.Join(g.DropThrough(ctx, index), e.host().Scrub(ctx)); err != nil {
+				t.Error(err)
+			}
+		}()
+		for !over(done) {
+			e.commit(g, filler...)
+		}
+		e.expect(secret)
+	}
+	c.Stop(0)
+	c.Restart(0)
+	c.Same(len(secrets) + 1)
+	if got := slices.Delete(c.Machine(0).Entries(), 1, 2); !slices.Equal(got, secrets) { // the filler counts once
+		t.Errorf("the state has %.30q, want %q", got, secrets)
+	}
+}
