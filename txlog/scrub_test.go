@@ -192,6 +192,7 @@ func TestScrubRewritesABottomTableWithAnEntryAndItsDeletion(t *testing.T) {
 	secret := rand.Text()
 	index := e.commit(g, secret)
 	e.commit(g, margin()...)
+	e.commit(g, slices.Repeat([]string{strings.Repeat(".", 1000)}, 500)...) // the store sees no gain in a rewrite
 	keepsBoth := e.pebble().NewSnapshot()
 	e.must(g.DropThrough(e.Context(), index))
 	e.must(e.pebble().Compact([]byte{0}, []byte{0xff}, false))
