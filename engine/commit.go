@@ -107,6 +107,14 @@ func (m *Machine) TrimRows() {
 	}
 }
 
+// DropRows empties the cache of rows, if there is nothing to commit. The cache also knows the keys of
+// deleted rows.
+func (m *Machine) DropRows() {
+	if !m.dirty && m.store.done == nil {
+		m.rows.Drop()
+	}
+}
+
 // RowCache has stored rows in memory. See package overlay.
 type RowCache interface {
 	Peek(key []byte) (row []byte, cached bool)

@@ -101,7 +101,7 @@ func (c *checkpoints) begin(cmd []byte, pos engine.Position) {
 	case entry.ContentsNone:
 		close(k.done)
 	case entry.ContentsAsked:
-		k.snap = c.p.store.Snapshot()
+		k.snap = c.p.store.StreamSnapshot() // so that a Rewrite waits for the digest
 		k.life = time.AfterFunc(contentLife, func() { c.forget(k) })
 	case entry.ContentsScrubbed:
 		c.dropScrubs()

@@ -29,6 +29,13 @@
 // what happens to it. A replica that reached the checkpoint before its last restart has no
 // digests to compare and waits for the next verdict.
 //
+// # Rewriting
+//
+// Rewrite removes deleted data from the disk, while entries are applied and reads are served. It changes
+// no key or value, and no digest. So the log and the other replicas don't take part, and it is the same
+// for a primary, a standby, and a group that is held, paused, halted or changing its schema. A snapshot
+// from another replica cancels it. After a crash it must be called again.
+//
 // # What it never does
 //
 // It never returns wrong data after an error of the disk. It reports the error once as fatal

@@ -108,7 +108,6 @@ type Partition struct {
 	tail               tail
 	views              views
 	pins               pins
-	layers             layers
 	uncommittedEntries replayBuffer
 	due                bool // commit before the next entry
 }
@@ -133,6 +132,7 @@ func New(cfg Config) *Partition {
 	}
 	p := &Partition{cfg: cfg, closed: make(chan struct{}), condemned: make(chan struct{})}
 	p.published.Store(&published{})
+	p.views.layers = &layers{}
 	p.watches.init()
 	p.changes.init()
 	p.assigned.init()
@@ -407,7 +407,7 @@ func (p *Partition) Close() error {
 	p.waiters.close()
 	p.checkpoints.close()
 	p.pins.dropAll()
-	p.layers.close()
+	p.views.presentLayers().close()
 	return p.store.Close()
 }
 

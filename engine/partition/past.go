@@ -13,13 +13,13 @@ import (
 // Rewind turns a new view into one of an earlier revision. Reads call poll during long work,
 // and end with its error. Errors are ErrPastBusy and those of engine.View.At.
 func (v *View) Rewind(revision uint64, poll func() error) error {
-	past := &pastView{of: v.of, present: v.View, poll: poll, ready: map[uint32]keyspace.Reader{}}
+	past := &pastView{of: v.of, layers: v.shared.layers, present: v.View, poll: poll, ready: map[uint32]keyspace.Reader{}}
 	then, err := v.At(revision, past, v.env)
 	if err != nil {
 		return err
 	}
 	if revision < v.Position().Revision {
-		if past.layer, err = v.of.layers.acquire(revision, then.Compiled()); err != nil {
+		if past.layer, err = past.layers.acquire(revision, then.Compiled()); err != nil {
 			return err
 		}
 	}
@@ -31,6 +31,7 @@ func (v *View) Rewind(revision uint64, poll func() error) error {
 type pastView struct {
 	of      *Partition
 	present *engine.View
+	layers  *layers
 	layer   *layer
 	poll    func() error
 	ready   map[uint32]keyspace.Reader // results of Replaced, by table
@@ -38,7 +39,7 @@ type pastView struct {
 
 func (p *pastView) Poll() error { return p.poll() }
 
-func (p *pastView) Schema(version uint64) *program.Compiled { return p.of.layers.schema(version) }
+func (p *pastView) Schema(version uint64) *program.Compiled { return p.layers.schema(version) }
 
 func (p *pastView) Replaced(t *schema.Table) (keyspace.Reader, error) {
 	for {
@@ -76,7 +77,7 @@ func (p *pastView) collect(t *schema.Table) error {
 		return err
 	}
 	if size > 0 {
-		temp, err := p.of.layers.reserve(l, int64(size), p.of.store)
+		temp, err := p.layers.reserve(l, int64(size), p.of.store)
 		if err != nil {
 			return err
 		}

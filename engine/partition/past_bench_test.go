@@ -47,9 +47,9 @@ func BenchmarkEarlierRevision(b *testing.B) {
 	})
 	b.Run("first", func(b *testing.B) {
 		before := heap()
-		scan(b, 1+rows, l.layers.expire)
+		scan(b, 1+rows, l.views.layers.expire)
 		b.ReportMetric((heap()-before)/(1<<20), "heap-MiB")
-		b.ReportMetric(float64(l.layers.bytes)/rows, "temporary-B/row")
+		b.ReportMetric(float64(l.views.layers.bytes)/rows, "temporary-B/row")
 	})
 	b.Run("again", func(b *testing.B) { scan(b, 1+rows, func() {}) })
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/engine/keyspace"
@@ -43,7 +44,12 @@ type layerTable struct {
 
 // layers keeps the layers of recently read revisions in one temporary store, so that the next
 // page does not read the feed again. It holds no snapshot.
+//
+// A Rewrite begins new layers. Each snapshot keeps to those of its time, so that it can't carry
+// deleted rows into the new ones.
 type layers struct {
+	snapshots atomic.Int64 // open ones that use these layers
+
 	mu     sync.Mutex
 	list   []*layer // the least recently used one first
 	users  int

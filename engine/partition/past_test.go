@@ -294,7 +294,7 @@ func TestEarlierRevisionsEndWithTheFeed(t *testing.T) {
 	if n, err := engine.CountRows(machineStore{l.store}, []uint32{dropped}, nil); n != 4 || err != nil {
 		t.Errorf("the dropped table must be kept for a day, but has %d rows: %v", n, err)
 	}
-	l.layers.expire()
+	l.views.layers.expire()
 	if names, err := l.disk.List("copy"); err != nil || strings.Contains(fmt.Sprint(names), "temporary") {
 		t.Errorf("an idle replica has the files %v: %v", names, err)
 	}

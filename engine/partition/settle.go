@@ -34,6 +34,11 @@ func (p *Partition) Settle() error {
 	}
 	done, err := p.settle()
 	p.answer(done)
+	return p.settled(err)
+}
+
+// settled handles the result of a commit that the log didn't ask for. working is not held.
+func (p *Partition) settled(err error) error {
 	switch {
 	case err == nil || errors.Is(err, ErrClosed):
 		return err
@@ -47,6 +52,11 @@ func (p *Partition) Settle() error {
 func (p *Partition) settle() ([]engine.Applied, error) {
 	p.working.Lock()
 	defer p.working.Unlock()
+	return p.commitIfNeeded()
+}
+
+// commitIfNeeded commits unless the store has everything. working is held.
+func (p *Partition) commitIfNeeded() ([]engine.Applied, error) {
 	if !p.open.Load() {
 		return nil, ErrClosed
 	}

@@ -16,19 +16,22 @@ type views struct {
 	mu      sync.Mutex
 	current *sharedView // nil: nobody has read since the last commit
 	private bool        // the store's contents are being replaced, and each reader opens its own snapshot
+	layers  *layers     // for the snapshots that are opened from now on
 }
 
 // sharedView is a snapshot that several views read.
 type sharedView struct {
-	view  *engine.View
-	snap  *store.Snapshot
-	rows  cachedRows
-	users atomic.Int64 // number of views, plus one while it is the current one
+	view   *engine.View
+	snap   *store.Snapshot
+	rows   cachedRows
+	layers *layers
+	users  atomic.Int64 // number of views, plus one while it is the current one
 }
 
 func (m *sharedView) release() {
 	if m.users.Add(-1) == 0 {
 		_ = m.snap.Close()
+		m.layers.snapshots.Add(-1)
 	}
 }
 
@@ -46,6 +49,8 @@ func (v *views) acquire(open func() (*sharedView, error)) (*sharedView, error) {
 		return nil, err
 	}
 	m.users.Store(1)
+	m.layers = v.layers
+	m.layers.snapshots.Add(1)
 	if !v.private {
 		m.users.Store(2)
 		m.rows.current.Store(true)
@@ -76,6 +81,21 @@ func (v *views) setPrivate(apart bool) {
 	defer v.mu.Unlock()
 	v.end()
 	v.private = apart
+}
+
+func (v *views) presentLayers() *layers {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.layers
+}
+
+// renew gives later readers a new snapshot and empty layers. The caller must close the earlier layers.
+func (v *views) renew() (earlier *layers) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.end()
+	earlier, v.layers = v.layers, &layers{}
+	return earlier
 }
 
 // View is a consistent view of the replica. It must be closed.
@@ -150,7 +170,7 @@ func (v *View) Close() {
 		v.pin = nil
 	}
 	if v.layer != nil {
-		v.of.layers.release(v.layer)
+		v.shared.layers.release(v.layer)
 		v.layer = nil
 	}
 	if v.shared != nil {

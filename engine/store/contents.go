@@ -12,11 +12,17 @@ import (
 const closedBias = 1 << 40
 
 // contents is an open database with everything that depends on it. A store has one at a
-// time; a recovery replaces it.
+// time; a recovery or a rewrite replaces it.
 type contents struct {
 	db   *pebble.DB
 	dir  string
 	fail *failure
+
+	// recoveries is the number of recoveries since the store was opened. Contents with the same number
+	// continue each other, so a batch can move between them.
+	recoveries uint64
+	// retired is set, under write.mu, when rewritten contents have taken over. Those have all commits durably.
+	retired atomic.Bool
 
 	users   atomic.Int64  // running operations
 	drained chan struct{} // signalled when the last user leaves after closing
@@ -70,6 +76,20 @@ func (c *contents) disown(ch child) {
 	c.mu.Lock()
 	delete(c.children, ch)
 	c.mu.Unlock()
+}
+
+// readers reports whether anything still uses contents that are no longer current, and whether a
+// StreamSnapshot does.
+func (c *contents) readers() (some, streams bool) {
+	running := c.users.Load() > 0 // first, because a running operation may add a child
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for ch := range c.children {
+		if snap, ok := ch.(*Snapshot); ok && snap.stream {
+			return true, true
+		}
+	}
+	return running || len(c.children) > 0, false
 }
 
 // close rejects new users with reason, waits for running operations, and closes all

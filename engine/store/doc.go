@@ -13,6 +13,7 @@
 //	Get, Snapshot, Iter <- memtable and tables
 //	SaveTo:      Snapshot -> stream of blocks with checksums
 //	RecoverFrom: stream -> tables in a new directory -> pointer moved -> old directory removed
+//	Rewrite:     Snapshot -> tables in a new directory -> later commits repeated -> pointer moved -> ...
 //
 // # The directory of a store
 //
@@ -20,9 +21,24 @@
 //	marker.contents.000007.v1-000003   the pointer to the current contents
 //	v1-000003/                         a Pebble database
 //
-// [Open] removes other directories v1-…, which interrupted recoveries have left. The pointer
-// is moved by creating and syncing a new marker file. So after a crash at any step, either
+// [Open] removes other directories v1-…, which interrupted recoveries and rewrites have left.
+// The pointer is moved by creating and syncing a new marker file. So after a crash at any step, either
 // the old or the new contents are complete.
+//
+// # Rewriting
+//
+// Deleted keys and values stay in tables, in their bounds and in manifests for no stated time, and
+// compacting doesn't reach them all. So [Store.Rewrite] copies the present keys into a new database,
+// while the store stays in use:
+//
+//  1. It takes a snapshot. From that moment, each commit is also added to a backlog (backlog.go).
+//  2. It writes the snapshot into new tables, and reads them back to compare.
+//  3. It applies the backlog and flushes, in rounds, until little is left.
+//  4. While commits wait, it applies and flushes the rest, and moves the pointer. So the durable
+//     prefix never gets shorter. Open batches follow to the new contents.
+//  5. It waits a limited time for the readers of the old contents, and removes those.
+//
+// Before step 4 moves the pointer, a failure concerns only the rewrite.
 //
 // # Failures
 //

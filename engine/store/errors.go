@@ -17,13 +17,26 @@ func (e ClosedError) Error() string { return string(e) }
 // Closed marks the type.
 func (ClosedError) Closed() {}
 
+// rewrittenError is the ErrReplaced of a read that has outlasted a Rewrite.
+type rewrittenError struct{}
+
+func (rewrittenError) Error() string {
+	return "the data was rewritten during this long read: begin it again"
+}
+
+func (rewrittenError) Unwrap() error { return ErrReplaced }
+
 var (
 	// ErrClosed: the store was closed; nothing can be read or written any more.
 	ErrClosed error = ClosedError("store is closed")
 
-	// ErrReplaced: a recovery has replaced the contents of a snapshot, iterator or batch.
-	// Create a new one. It is also an ErrClosed.
+	// ErrReplaced: a recovery has replaced the contents of a snapshot, iterator or batch, or a
+	// Rewrite those of a snapshot or iterator. Create a new one. It is also an ErrClosed.
 	ErrReplaced = fmt.Errorf("%w: contents were replaced by a received snapshot", ErrClosed)
+
+	// ErrBusy: a Rewrite has met a recovery or another Rewrite, or could not catch up with the
+	// commits. Repeat it later.
+	ErrBusy = errors.New("store is busy")
 
 	// ErrDiskFull: the disk or the quota is exhausted. Free space, then restart.
 	ErrDiskFull = errors.New("disk is full")

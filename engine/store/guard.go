@@ -26,12 +26,12 @@ func newFailure(notify func(error)) *failure {
 	return &failure{failed: make(chan struct{}), closing: make(chan struct{}), notify: notify}
 }
 
-// watch sets notify, and calls it if there was a failure already.
+// watch sets notify, which may be nil, and calls it if there was a failure already.
 func (f *failure) watch(notify func(error)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.notify = notify
-	if err := f.err(); err != nil {
+	if err := f.err(); err != nil && notify != nil {
 		go notify(err)
 	}
 }

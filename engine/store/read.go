@@ -60,23 +60,24 @@ type pebbleSnapshot interface {
 // Snapshot is the state of the store at one moment. It is safe for concurrent use, and
 // must be closed. While it is open, overwritten data keeps its disk space.
 type Snapshot struct {
-	c    *contents
-	mu   sync.RWMutex // read lock for operations, write lock for Close
-	snap pebbleSnapshot
-	err  error // why snap is nil
+	c      *contents
+	stream bool         // it is a StreamSnapshot
+	mu     sync.RWMutex // read lock for operations, write lock for Close
+	snap   pebbleSnapshot
+	err    error // why snap is nil
 }
 
 // Snapshot returns the present state. It is cheap, and intended for reads of up to some
 // seconds. If the store is closed, every use of the snapshot fails with ErrClosed.
 func (s *Store) Snapshot() *Snapshot {
-	return s.snapshot(func(db *pebble.DB) pebbleSnapshot { return db.NewSnapshot() })
+	return s.snapshot(false, func(db *pebble.DB) pebbleSnapshot { return db.NewSnapshot() })
 }
 
 // StreamSnapshot returns a Snapshot for uses of minutes, as by SaveTo. Once its contents
 // are flushed, it keeps old files, instead of making every compaction preserve
-// overwritten values. Its Get is slower.
+// overwritten values. Its Get is slower. A Rewrite waits longer for it.
 func (s *Store) StreamSnapshot() *Snapshot {
-	return s.snapshot(func(db *pebble.DB) pebbleSnapshot {
+	return s.snapshot(true, func(db *pebble.DB) pebbleSnapshot {
 		end := make([]byte, MaxKeyBytes+1)
 		for i := range end {
 			end[i] = 0xff
@@ -85,13 +86,13 @@ func (s *Store) StreamSnapshot() *Snapshot {
 	})
 }
 
-func (s *Store) snapshot(open func(*pebble.DB) pebbleSnapshot) *Snapshot {
+func (s *Store) snapshot(stream bool, open func(*pebble.DB) pebbleSnapshot) *Snapshot {
 	c, err := s.enter()
 	if err != nil {
 		return &Snapshot{err: err}
 	}
 	defer c.leave()
-	sn := &Snapshot{c: c, snap: open(c.db)}
+	sn := &Snapshot{c: c, stream: stream, snap: open(c.db)}
 	c.adopt(sn)
 	return sn
 }

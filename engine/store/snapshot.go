@@ -60,8 +60,10 @@ func isClosed(stop <-chan struct{}) bool {
 // ErrBadStream, ErrStopped, ErrClosed, ErrDiskFull and ErrIO; errors of r are returned
 // unwrapped.
 //
-// The disk needs space for both contents.
+// The disk needs space for both contents. A running Rewrite is cancelled.
 func (s *Store) RecoverFrom(r io.Reader, stop <-chan struct{}) error {
+	s.precedence.beginRecovery()
+	defer s.precedence.endRecovery()
 	s.admin.Lock()
 	defer s.admin.Unlock()
 	if s.closed || isClosed(s.closing) {
@@ -81,6 +83,7 @@ func (s *Store) RecoverFrom(r io.Reader, stop <-chan struct{}) error {
 		rec.discard(c)
 		return err
 	}
+	c.recoveries = old.recoveries + 1
 	if err := s.swap(c, rec); err != nil {
 		return fmt.Errorf("recover from snapshot: %w", err)
 	}
@@ -113,7 +116,7 @@ func (s *Store) swap(c *contents, rec *recovery) error {
 	return nil
 }
 
-// recovery builds contents from a stream, in their own directory.
+// recovery builds contents from sorted keys, in their own directory.
 type recovery struct {
 	s    *Store
 	name string
@@ -144,22 +147,16 @@ func (r *recovery) discard(c *contents) {
 func (r *recovery) build(from io.Reader) (*contents, error) {
 	r.discard(nil)
 	fs := &guardFS{FS: r.s.opt.FS, fail: r.fail}
-	c, err := r.s.openContents(r.name, r.fail, false)
+	c, err := r.begin(fs)
 	if err != nil {
-		return nil, fmt.Errorf("recover from snapshot: %w", err)
-	}
-	r.db, r.opts = c.db, r.s.pebbleOptions(fs, r.fail)
-	if err := fs.MkdirAll(r.incoming(), 0o755); err != nil {
 		return c, fmt.Errorf("recover from snapshot: %w", err)
 	}
 	if err := r.readTables(fs, from); err != nil {
 		r.abandonTable()
 		return c, err
 	}
-	if len(r.tables) > 0 {
-		if err := r.db.Ingest(context.Background(), r.tables); err != nil {
-			return c, fmt.Errorf("recover from snapshot: %w", diskError("ingest tables into", r.name, err))
-		}
+	if err := r.ingest(); err != nil {
+		return c, fmt.Errorf("recover from snapshot: %w", err)
 	}
 	if err := fs.RemoveAll(r.incoming()); err != nil {
 		return c, fmt.Errorf("recover from snapshot: %w", diskError("remove", r.incoming(), err))
@@ -168,6 +165,28 @@ func (r *recovery) build(from io.Reader) (*contents, error) {
 		return c, fmt.Errorf("recover from snapshot: %w", err)
 	}
 	return c, nil
+}
+
+// begin creates empty contents, and the directory for their tables. After an error it may return
+// contents that must be discarded.
+func (r *recovery) begin(fs vfs.FS) (*contents, error) {
+	c, err := r.s.openContents(r.name, r.fail, false)
+	if err != nil {
+		return nil, err
+	}
+	r.db, r.opts = c.db, r.s.pebbleOptions(fs, r.fail)
+	return c, fs.MkdirAll(r.incoming(), 0o755)
+}
+
+// ingest moves the finished tables into the new contents.
+func (r *recovery) ingest() error {
+	if len(r.tables) == 0 {
+		return nil
+	}
+	if err := r.db.Ingest(context.Background(), r.tables); err != nil {
+		return diskError("ingest tables into", r.name, err)
+	}
+	return nil
 }
 
 // readTables converts the stream to tables.

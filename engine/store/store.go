@@ -97,12 +97,15 @@ type Store struct {
 	fatal  sync.Once
 	closer sync.Once
 
-	closing chan struct{} // closed when Close begins, to stop a recovery
+	closing chan struct{} // closed when Close begins, to stop a recovery or a rewrite
 
-	admin  sync.Mutex // held by Close and RecoverFrom
+	admin  sync.Mutex // held by Close, RecoverFrom and Rewrite
 	marker *atomicfs.Marker
 	number uint64 // of the current contents directory
 	closed bool
+
+	precedence  precedence
+	temporaries temporaries
 }
 
 // Open opens the store in opt.Dir. It creates a new one if necessary, and removes the
@@ -124,11 +127,15 @@ func Open(opt Options) (*Store, error) {
 func (s *Store) enter() (*contents, error) {
 	for {
 		c := s.cur.Load()
-		if c.enter() {
+		entered := c.enter()
+		current := c == s.cur.Load() // so replaced contents get no users that a rewrite doesn't wait for
+		switch {
+		case entered && current:
 			return c, nil
-		}
-		if c == s.cur.Load() {
+		case current:
 			return nil, c.reason
+		case entered:
+			c.leave()
 		}
 	}
 }

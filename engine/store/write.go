@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,8 @@ type writeState struct {
 	pending  int             // estimated size of the commits since the last flush started
 	flushing <-chan struct{} // closed when the last started flush is durable; nil before the first one
 	began    atomic.Int64    // when that flush started, in Unix nanoseconds
+
+	backlog *backlog // gets every commit while a rewrite runs; otherwise nil
 
 	appendOnly [][]byte        // of Options
 	flushes    int             // since sink was last started
@@ -49,7 +52,7 @@ func (b *Batch) attach() {
 	}
 	defer c.leave()
 	b.c, b.err = c, nil
-	b.b = c.db.NewBatch(pebble.WithMaxRetainedSizeBytes(maxRetainedBatchBytes))
+	b.b = c.newBatch()
 }
 
 // Set sets the value of key. Both are copied. If a key, value or batch exceeds its limit,
@@ -119,20 +122,40 @@ func (b *Batch) Commit() error {
 	if b.err != nil {
 		return fmt.Errorf("commit: %w", b.err)
 	}
-	c := b.c
-	if !c.enter() {
-		return fmt.Errorf("commit: %w", c.reason)
+	for {
+		if err := b.commit(); err != errRetired {
+			return err
+		}
+	}
+}
+
+// errRetired says that a rewrite has replaced the contents while a commit waited for its turn.
+var errRetired = errors.New("contents are retired")
+
+func (b *Batch) commit() error {
+	c, err := b.s.enter()
+	if err != nil {
+		return fmt.Errorf("commit: %w", err)
 	}
 	defer c.leave()
+	if err := b.moveTo(c); err != nil {
+		return fmt.Errorf("commit: %w", err)
+	}
 	if b.b.Count() == 0 {
 		return c.fail.err()
 	}
 	w := &c.write
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if c.retired.Load() {
+		return errRetired
+	}
 	size, count := b.Len(), b.Count()
 	if err := c.makeRoom(size+count*entryReserveBytes, b.s.opt.MemTableBytes); err != nil {
 		return fmt.Errorf("commit: %w", err)
+	}
+	if w.backlog != nil {
+		w.backlog.add(b.b) // first, because Pebble takes the bytes of a large batch away
 	}
 	if err := c.db.Apply(b.b, pebble.NoSync); err != nil {
 		return fmt.Errorf("commit: %w", c.fail.set(diskError("commit", c.dir, err)))
@@ -140,6 +163,27 @@ func (b *Batch) Commit() error {
 	b.err = errCommitted
 	w.pending += size + count*entryOverheadBytes
 	return c.fail.err()
+}
+
+// moveTo attaches the batch with its changes to c, unless a recovery lies in between.
+func (b *Batch) moveTo(c *contents) error {
+	if c == b.c {
+		return nil
+	}
+	if c.recoveries != b.c.recoveries {
+		return ErrReplaced
+	}
+	moved := c.newBatch()
+	if err := moved.Apply(b.b, nil); err != nil {
+		return errors.Join(err, moved.Close())
+	}
+	_ = b.b.Close() // it fails only for a closed batch
+	b.c, b.b = c, moved
+	return nil
+}
+
+func (c *contents) newBatch() *pebble.Batch {
+	return c.db.NewBatch(pebble.WithMaxRetainedSizeBytes(maxRetainedBatchBytes))
 }
 
 // Reset empties the batch and attaches it to the current contents.
@@ -244,14 +288,18 @@ func (s *Store) Flush() error {
 		return fmt.Errorf("flush: %w", err)
 	}
 	defer c.leave()
-	done, err := c.flush(false)
-	if err == nil {
-		err = c.wait(done)
-	}
-	if err != nil {
+	if err := c.flushAndWait(); err != nil && !c.retired.Load() {
 		return fmt.Errorf("flush: %w", err)
 	}
 	return nil
+}
+
+func (c *contents) flushAndWait() error {
+	done, err := c.flush(false)
+	if err != nil {
+		return err
+	}
+	return c.wait(done)
 }
 
 // FlushAsync starts a flush, unless one is running or there is nothing new, and does not
@@ -277,6 +325,9 @@ func (c *contents) flush(early bool) (<-chan struct{}, error) {
 	w := &c.write
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if c.retired.Load() {
+		return nil, nil
+	}
 	if err := c.fail.err(); err != nil {
 		return nil, err
 	}

@@ -61,7 +61,8 @@ func (m logMachine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error
 }
 
 func snapshotError(err error) error {
-	if errors.Is(err, partition.ErrDiverged) {
+	// A rewrite of the store ends a transfer that takes too long. The log then begins another.
+	if errors.Is(err, partition.ErrDiverged) || errors.Is(err, store.ErrReplaced) {
 		return fmt.Errorf("%w: %w", txlog.ErrUnfit, err)
 	}
 	if errors.Is(err, store.ErrStopped) {
