@@ -64,6 +64,7 @@ var layers = []string{
 	"router/node/internal/simulation",
 	"router/node/internal/worlds",
 	"router/node/internal/planted",
+	"router/node/internal/storescan",
 	"router/node", // the composition root
 	"router/node/internal/erasure",
 	"router/node/internal/shipping",
@@ -228,7 +229,7 @@ var shared = []string{"txlog/loglimit", "txlog/outfile", "txlog/sleep", "txlog/s
 // one place.
 var importers = map[string][]string{
 	"github.com/lni/dragonboat/v4":      {"txlog/..."},
-	"github.com/cockroachdb/pebble/v2":  {"engine/store", "txlog"},
+	"github.com/cockroachdb/pebble/v2":  {"engine/store", "txlog", "router/node/internal/storescan"},
 	"github.com/google/cel-go":          {"engine/lang", "engine/model"},
 	"github.com/valyala/fasthttp":       {"router", "router/routes/...", "router/node/internal/simkit", "bench/..."},
 	"github.com/hashicorp/cronexpr":     {"policy/cron"},
