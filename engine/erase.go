@@ -23,7 +23,7 @@ type Erasures struct {
 func BeginErasure() program.Typed { return erase.Begin() }
 
 // FinishErasure returns the operation that notes that all nodes have confirmed the erasures up to a mark.
-// It can be repeated. It aborts with a conflict if the mark is later than the last one that is ready.
+// It can be repeated. It changes nothing if the mark is later than the last one that is ready.
 func FinishErasure(mark uint64) program.Typed { return erase.Done(mark) }
 
 // Erasures returns the erasures of the view.
@@ -84,7 +84,7 @@ func (m *Machine) runErase(c *opCall) (result value.Value, cost uint64, err erro
 	case erase.OpReady:
 		err = m.readyErasures(s)
 	case erase.OpDone:
-		err = s.Confirm(c.Params.Field(0).Uint(), m.now())
+		s.Confirm(c.Params.Field(0).Uint(), m.now())
 	default:
 		err = fmt.Errorf("operation %s has no function", c.Name)
 	}
@@ -134,8 +134,8 @@ func (m *Machine) stepErasures(s *erase.State) (cost uint64, err error) {
 			return 0, err
 		}
 	}
-	if s.Sweep == nil || p.holdsSweep(s.Sweep) {
-		return 0, nil
+	if s.Sweep == nil || p.holdsSweep(s.Sweep) || p.err != nil {
+		return 0, p.err
 	}
 	done, cost, err := m.sweepStep(s.Sweep)
 	if done {

@@ -111,10 +111,15 @@ func (p *keptPast) underWay(w *erase.Waiting) (what []string) {
 	if coordinates || p.hasPartsUntil(w.Mark) {
 		what = append(what, waitsForParts)
 	}
+	return append(what, p.expired(w.BeganMillis)...)
+}
+
+// expired names the tables that still store rows which had expired by a time.
+func (p *keptPast) expired(untilMillis int64) (what []string) {
 	expiries, err := firstExpiries(p.records, p.compiled)
 	p.err = cmp.Or(p.err, err)
 	for _, e := range expiries {
-		if e.AtMillis <= w.BeganMillis {
+		if e.AtMillis <= untilMillis {
 			what = append(what, "the removal of expired rows of "+e.Table)
 		}
 	}
@@ -141,7 +146,7 @@ func (p *keptPast) readable(until erase.Point) (what []string) {
 	if p.change != 0 && p.change <= until.Changes {
 		what = append(what, "the schema change in progress")
 	}
-	return what
+	return append(what, p.expired(until.NowMillis)...) // a restored table can bring some back
 }
 
 // sweepable returns the point of the latest erasure that needs a sweep and can have it.

@@ -126,7 +126,7 @@ func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 		actions = append(actions, m.useMembership, m.useMembership, m.useMembership, m.useMembership)
 	}
 	if format >= engine.FormatTenants {
-		actions = append(actions, m.bookRoom, m.bookRoom)
+		actions = append(actions, m.bookRoom, m.bookRoom, m.erase)
 	}
 	for m.step = range 500 {
 		before, barrier := m.contents(), m.barrier
@@ -378,6 +378,7 @@ func (m *mix) contents() string {
 	}
 	v := m.view()
 	all := []any{m.scan("signed"), m.scan("ran"), m.scan("bills"), m.scan(m.schema.tables[0].name), v.Files().Summary(), v.Timers().Summary().Pending}
+	all = append(all, orFail(v.Erasures()))
 	for _, t := range orFail(v.Topics().List()) {
 		all = append(all, t.NextOffset)
 	}

@@ -22,6 +22,9 @@ func AddTallies(m *Machine) {
 	})
 }
 
+// SweepAll exports sweepAll.
+func SweepAll(m *Machine) error { return m.sweepAll() }
+
 func TestRowsOfSubjectsAreComplete(t *testing.T) {
 	for i, s := range subjects {
 		if s.name == "" || s.run == nil || len(s.operations) == 0 {

@@ -57,6 +57,7 @@ var histories = []history{
 	{"tenants", makeTenants},
 	{"losses", makeLosses},
 	{"bans", makeBans},
+	{"erasures", makeErasures},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/feed"
 	"lockstep/engine/file"
+	"lockstep/engine/internal/erase"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
 	"lockstep/engine/topic"
@@ -48,10 +49,13 @@ func TestABarrierHoldsEverySubject(t *testing.T) {
 		upload.Operation(), file.Remove("a", file.Condition{}), file.Housekeep(),
 		timer.Pause("hourly"), timer.Expire("seats", 1),
 	}
-	for format, during := range map[uint32]string{engine.FormatFiles: passes, engine.FormatGuards: isHeld} {
+	for format, during := range map[uint32]string{engine.FormatFiles: passes, engine.FormatGuards: isHeld, engine.FormatTenants: isHeld} {
 		p, operations := newBoxOffice(t, format), operations
 		if format >= engine.FormatGuards {
 			operations = append(operations, topic.AckAndReceive(ref, nil, 1, 0), upload.Operation(), file.Prune("a", "b", 0))
+		}
+		if format >= engine.FormatTenants {
+			operations = append(operations, engine.BeginErasure(), erase.Step(), erase.Ready(), engine.FinishErasure(1))
 		}
 		p.expect(p.operate(participant.Prepare{Attempt: "cut", Program: participant.Barrier()}.Operation()), passes)
 		for _, op := range operations {

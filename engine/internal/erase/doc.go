@@ -20,7 +20,8 @@
 //
 // Only the group runs these operations, and they concern all tenants. Each checks its own conditions, so a
 // new primary may repeat any of them. A barrier holds them, but paused timers don't. Schema changes go on
-// during a sweep. A state that continues after a recovery or a restore keeps its erasures. A fork has none.
+// during a sweep. A recovery and a restore of the cluster keep the erasures. A fork has none, and neither has a
+// single group that is restored from a backup, because that is a fork too.
 //
 // # What it never does
 //

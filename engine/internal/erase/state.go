@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"lockstep/engine/keyspace"
-	"lockstep/engine/program"
 	"lockstep/engine/record"
 )
 
@@ -169,15 +168,15 @@ func (s *State) LatestReady() Erasure {
 	return s.Unconfirmed[len(s.Unconfirmed)-1]
 }
 
-// Confirm makes the erasures up to a mark done. Its error is a *program.Abort.
-func (s *State) Confirm(mark uint64, now Point) error {
+// Confirm makes the erasures up to a mark done. A mark that is not ready changes nothing: after a recovery,
+// a confirmation may concern a state that the group has lost.
+func (s *State) Confirm(mark uint64, now Point) {
 	if mark > s.LatestReady().Mark {
-		return &program.Abort{Code: program.CodeConflict, Message: fmt.Sprintf("no erasure up to revision %d is ready, so no node can have confirmed it", mark)}
+		return
 	}
 	for len(s.Unconfirmed) > 0 && s.Unconfirmed[0].Mark <= mark {
 		s.Done = s.Unconfirmed[0]
 		s.Done.DoneRevision, s.Done.DoneMillis = now.Revision, now.NowMillis
 		s.Unconfirmed = slices.Delete(s.Unconfirmed, 0, 1)
 	}
-	return nil
 }
