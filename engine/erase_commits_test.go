@@ -64,9 +64,9 @@ func TestASweepDoesNotDependOnCommits(t *testing.T) {
 	c := beforeTheSweep(t)
 	c.edit(`code: {type: string, default: "''"}`, `code: {type: int, default: 0, from: "size(old.code)"}`) // the feed now has whole old rows
 	rename := func(id string) program.Typed {
-		return c.typed(stepsOf(`{"update": {"table": "patients", "key": ["'%s'"], "set": {"name": "'new'"}}}`, id))
+		return c.typed("%s", stepsOf(`{"update": {"table": "patients", "key": ["'%s'"], "set": {"name": "'new'"}}}`, id))
 	}
-	read := c.typed(stepsOf(`{"get": {"table": "patients", "key": ["'b'"], "as": "b"}}`))
+	read := c.typed("%s", stepsOf(`{"get": {"table": "patients", "key": ["'b'"], "as": "b"}}`))
 	c.wantOneState(c.together(rename("a"), read), c.together(read, erase.Step(), read, rename("c")), c.together(read, read))
 	if got := c.found(); fmt.Sprint(got) != "[a]" { // its event is older than the sweep
 		t.Errorf("these are left: %q", got)
