@@ -25,6 +25,26 @@ func markedLab(t *testing.T, format uint32) *lab {
 	return l
 }
 
+func TestRestoringACallMeetsMarksAndNeedsFormat9(t *testing.T) {
+	for part, want := range map[string]string{
+		"":                                       outcome.CodeHeld, // a barrier
+		`{"steps": [{"forget": {"id": "'a'"}}]}`: outcome.CodeHeld,
+		`{"steps": [{"forget": {"id": "'b'"}}]}`: "ok",
+	} {
+		l := markedLab(t, engine.FormatTenants)
+		call := l.view().Timers().Call("a").Call
+		put := timer.Put(timer.Restoration{ID: "a", Stored: string(timer.Export(&call)), Replaces: call.Revision, Overdue: true})
+		_, v := l.hold("root", part)
+		l.must(v)
+		if got := said(l.run("root", put)); got != want {
+			t.Errorf("beside the part %q: got %s, want %s", part, got, want)
+		}
+		if got := said(markedLab(t, engine.FormatUpkeep).run("root", put)); got == "ok" {
+			t.Error("format 8 has restored a call")
+		}
+	}
+}
+
 func TestImportsRunsAndRepairsOfCallsMeetMarks(t *testing.T) {
 	send := func(document string) func(*lab) outcome.Reply {
 		return func(l *lab) outcome.Reply { return l.send("root", document) }

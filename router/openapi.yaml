@@ -1020,8 +1020,23 @@ paths:
       tags: [timers]
       operationId: getDelayedCall
       summary: A delayed call
+      parameters:
+        - {name: stored, in: query, schema: {type: boolean}, description: 'Include the stored form. That needs an admin and format 9'}
       responses:
         '200': {description: The call, content: {application/json: {schema: {$ref: '#/components/schemas/DelayedCall'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    put:
+      tags: [timers]
+      operationId: putDelayedCall
+      summary: Restore a delayed call of a fork or a restored group
+      description: >-
+        It needs an admin and format 9. The call keeps its time, params and sender, and gets all its attempts. It must fit the present schema.
+        The answer is `conflict` unless `replaces` is right, `overdue` if the call would be made at once,
+        and `forbidden` if the call that it would replace runs as another user or with other claims.
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CallRestoration'}}}}
+      responses:
+        '200': {$ref: '#/components/responses/CallChangeAnswer'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [timers]
@@ -3085,9 +3100,18 @@ components:
         due: {type: string, format: date-time}
         attempts: {type: integer, format: int64, description: 'How many attempts it gets'}
         revision: {type: integer, format: int64, description: 'Of the transaction that asked for the call'}
+        stored: {type: string, description: 'The procedure, params, time, retries and sender in Base64, if they were asked for. A row that a schedule has set aside has none.'}
         next: {type: string, format: date-time, description: 'The next attempt'}
         aborted: {type: integer, format: int64, description: 'Attempts that have aborted'}
         error: {$ref: '#/components/schemas/CallFailure'}
+    CallRestoration:
+      type: object
+      additionalProperties: false
+      properties:
+        stored: {type: string, description: 'That of the call in the other group. Without it, the call that `replaces` names is only deleted.'}
+        revision: {type: integer, format: int64, description: 'That of the call in the other group'}
+        replaces: {type: integer, format: int64, description: 'The revision of the call that must have this id now. Without it, there must be none.'}
+        overdue: {type: boolean, description: 'Accept a call whose time has come'}
     CallFailure:
       type: object
       description: Why the last attempt aborted

@@ -53,8 +53,17 @@ func RunsAsAnother(stored string, by Actor) bool {
 	if AsGroup(stored) {
 		return false
 	}
+	owner := ActorOf(stored)
+	return owner != by && (owner.isUser() || by.isUser())
+}
+
+// ActorOf returns the caller that a delayed call runs as, or else the one that has caused it, if that is known.
+func ActorOf(stored string) Actor {
+	if AsGroup(stored) {
+		cause, _ := CauseOf(stored)
+		return cause
+	}
 	sender, _, _ := SplitSender(stored) // a damaged sender is nobody's
 	d := record.NewStrictDecoder([]byte(sender))
-	owner := Who{Name: d.Text(), Token: d.Text()}.Actor()
-	return owner != by && (owner.isUser() || by.isUser())
+	return Who{Name: d.Text(), Token: d.Text()}.Actor()
 }

@@ -81,6 +81,29 @@ func AsGroup(stored string) bool {
 	return stored == "" || stored == program.BySchema || strings.HasPrefix(stored, boundedGroup)
 }
 
+// IsSender reports whether a delayed call could run with a sender that a client has brought. The answer
+// is part of the meaning of the log, so a new version of tables may pass only in a new format.
+func IsSender(stored string) bool {
+	if AsGroup(stored) {
+		return true
+	}
+	sender, within, err := SplitSender(stored)
+	if err != nil {
+		return false
+	}
+	if within != nil && within.Procedure != "" && within.Params.Kind() != value.Map {
+		return false
+	}
+	d := record.NewStrictDecoder([]byte(sender))
+	d.Text() // the name
+	d.Text() // the token
+	if d.Failed() {
+		return false
+	}
+	_, err = Decode(d.Rest())
+	return err == nil
+}
+
 // Senders judges the senders of delayed calls. Many share a role, so it keeps the compiled ones, which
 // affects no result. It is not safe for concurrent use.
 type Senders struct {

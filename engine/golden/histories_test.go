@@ -55,6 +55,7 @@ var histories = []history{
 	{"users", makeUsers},
 	{"conditions", makeConditions},
 	{"tenants", makeTenants},
+	{"restored-calls", makeRestoredCalls},
 	{"losses", makeLosses},
 	{"bans", makeBans},
 }

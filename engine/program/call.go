@@ -52,6 +52,17 @@ func (r Retry) PauseMillis(failed int) int64 {
 	return pause
 }
 
+// WithinLimits reports whether a later step could have stored such a call by some time.
+func (c *Call) WithinLimits(nowMillis int64) bool {
+	_, isTime := value.TimestampOfMillis(c.DueMillis)
+	idFits := c.ID != "" && len(c.ID) <= MaxCallIDBytes
+	paramsFit := !c.Params.TooLarge() && rowBytes(c.Params) <= MaxCallParamBytes
+	dueFits := isTime && c.DueMillis-nowMillis <= maxLaterMillis
+	attemptsFit := c.Retry.Attempts >= 1 && c.Retry.Attempts <= MaxAttempts
+	pauseFits := c.Retry.AfterMillis > 0 && c.Retry.AfterMillis <= maxLaterMillis
+	return idFits && paramsFit && dueFits && attemptsFit && pauseFits
+}
+
 // Bind finds the procedure of a call in this schema, and gives the params its types.
 func (c *Compiled) Bind(call *Call) (*Program, value.Value, *Abort) {
 	at, ok := c.Procedure(call.Procedure)

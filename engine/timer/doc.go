@@ -17,6 +17,8 @@
 // A run over a table (over.go) keeps a cursor in its schedule's state, and each operation moves it past
 // a batch of rows. A row whose call aborts or is held is set aside as a delayed call.
 //
+// An admin can put a call of a fork or a restored group back, with its sender (put.go).
+//
 // # What it never does
 //
 // It reads no clock, and knows neither cron nor time zones: the primary logs each due time.

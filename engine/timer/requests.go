@@ -25,6 +25,7 @@ const (
 	opRerun  = "timer.rerun"
 	opRetry  = "timer.retry"
 	opForget = "timer.forget"
+	opPut    = "timer.put"
 )
 
 // Operations declares the operations of timers. Times are in Unix milliseconds.
@@ -47,6 +48,9 @@ func Operations() program.Operations {
 		opRerun:    {Targets: 1},
 		opRetry:    {Params: []program.Param{id}},
 		opForget:   {Params: []program.Param{id}},
+		opPut: {Since: 9, Params: []program.Param{
+			id, program.BoolParam("overdue"), program.UintParam("replaces"), program.UintParam("revision"), program.BytesParam("stored"),
+		}},
 	}
 }
 

@@ -94,6 +94,8 @@ func Execute(h Host, op *program.Operation, params value.Value) (result value.Va
 			return w.rerun(op.Targets[0])
 		case opRetry, opForget:
 			return w.repair(p[0].Str(), op.Name == opRetry)
+		case opPut:
+			return w.put(restorationOf(p))
 		}
 		return fmt.Errorf("operation %s has no function", op.Name)
 	})

@@ -30,12 +30,12 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := &http.Client{Transport: c, Timeout: patience}
-	epoch, token, secret, backup, receipt := "", "", "", "", "" // as they were told
+	epoch, token, secret, backup, receipt, stored := "", "", "", "", "", "" // as they were told
 	for _, step := range strings.Split(strings.TrimSpace(describedSteps), "\n") {
 		request, body, _ := strings.Cut(step, "  ")
 		method, path, _ := strings.Cut(request, " ")
 		path, header, _ := strings.Cut(path, " ")
-		known := strings.NewReplacer("BANK", bank.Schema, "EPOCH", epoch, "TOKEN", token, "SECRET", secret, "BACKUP", backup, "RECEIPT", receipt)
+		known := strings.NewReplacer("BANK", bank.Schema, "EPOCH", epoch, "TOKEN", token, "SECRET", secret, "BACKUP", backup, "RECEIPT", receipt, "STORED", stored)
 		url, headers := n1.url(known.Replace(path)), strings.Split(known.Replace(header), " | ")
 		send := func() (status int, text string) {
 			status, text, err := readWhole(roundTrip(t.Context(), client, method, url, strings.NewReader(known.Replace(body)), headers...))
@@ -65,6 +65,9 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		}
 		if found := regexp.MustCompile(`"receipt":"([^"]+)"`).FindStringSubmatch(text); found != nil {
 			receipt = found[1]
+		}
+		if found := regexp.MustCompile(`"stored":"([^"]+)"`).FindStringSubmatch(text); found != nil {
+			stored = found[1]
 		}
 	}
 	if err := c.Wrong(); err != nil {
@@ -201,9 +204,10 @@ POST /v1/groups/timed/schedules/often/retry
 POST /v1/groups/timed/schedules/nightly/resume
 GET /v1/groups/timed/schedules/often
 GET /v1/groups/timed/later?limit=1
-GET /v1/groups/timed/later/doomed
+GET /v1/groups/timed/later/doomed?stored=true
 POST /v1/groups/timed/later/doomed/retry
 DELETE /v1/groups/timed/later/doomed
+PUT /v1/groups/timed/later/doomed  {"stored": "STORED", "overdue": true}
 POST /v1/groups/timed/timers/resume  {"skip_missed": true}
 GET /v1/groups/bank/settings
 PUT /v1/groups/bank/settings  {"replace_after": "30m"}

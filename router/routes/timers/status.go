@@ -94,6 +94,7 @@ type delayedStatus struct {
 	Due       string          `json:"due"`
 	Attempts  int             `json:"attempts"`
 	Revision  uint64          `json:"revision"`
+	Stored    []byte          `json:"stored,omitempty"`
 	attemptsStatus
 }
 
@@ -191,12 +192,22 @@ func findSchedule(rq *router.Request, _ View, r reader) (any, *api.Problem) {
 	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", rq.Arg)}
 }
 
-func findCall(rq *router.Request, _ View, r reader) (any, *api.Problem) {
+func findCall(rq *router.Request, v View, r reader) (any, *api.Problem) {
 	if p := checkCallID(rq.Arg); p != nil {
 		return nil, p
 	}
+	exports := rq.Flag("stored", false)
+	if exports {
+		if p := checkExport(rq, v); p != nil {
+			return nil, p
+		}
+	}
 	if d := r.Call(rq.Arg); d != nil {
-		return describeCall(rq, r, d), nil
+		out := describeCall(rq, r, d)
+		if exports && d.Row == nil {
+			out.Stored = timer.Export(&d.Call)
+		}
+		return out, nil
 	}
 	return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", rq.Arg)}
 }

@@ -47,7 +47,9 @@ func Routes() []router.Route {
 		{Name: "schedule_run", Path: schedule + "/run", Feature: "runs of schedules on demand", Where: router.Replica, Methods: []router.Method{change(router.POST, scheduleChanger(timer.Start))}},
 
 		{Name: "later", Path: later, Where: router.Replica, Methods: []router.Method{show(listCalls, router.Compress, page...)}},
-		{Name: "later_call", Path: later + "/{call}", Where: router.Replica, Methods: []router.Method{show(findCall, 0), change(router.DELETE, callChanger(timer.Forget, "forgotten"))}},
+		{Name: "later_call", Path: later + "/{call}", Where: router.Replica, Methods: []router.Method{
+			show(findCall, 0, router.Flag("stored")), putMethod(), change(router.DELETE, callChanger(timer.Forget, "forgotten")),
+		}},
 		{Name: "later_retry", Path: later + "/{call}/retry", Where: router.Replica, Methods: []router.Method{change(router.POST, callChanger(timer.Retry, "pending"))}},
 	}
 }

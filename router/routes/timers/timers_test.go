@@ -17,6 +17,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 	if err == nil {
 		err = description.CheckMembers(map[string]any{
 			"Timers": timersStatus{}, "Schedule": scheduleStatus{}, "ScheduleRun": runStatus{}, "DelayedCall": delayedStatus{}, "CallFailure": failureStatus{},
+			"CallRestoration": restoration{},
 		})
 	}
 	if err != nil {
