@@ -17,10 +17,12 @@ type orphan struct {
 	reason string
 }
 
-// refuse records a row that the target has refused, or keeps it for retryOrphans.
+// refuse records a row that the target has refused, or keeps it for settle.
 func (j *tableJob) refuse(w write, p *client.Problem) {
 	reason := p.Code + ": " + p.Detail
-	if p.Code != program.CodeReferenceViolation || j.orphanBytes > maxOrphanBytes {
+	lacksParent := p.Code == program.CodeReferenceViolation
+	isDisplaced := p.Code == program.CodeUniqueViolation && len(j.extras) > 0
+	if !lacksParent && !isDisplaced || j.orphanBytes > maxOrphanBytes {
 		j.record(w.Values, Refused, reason)
 		return
 	}
@@ -28,7 +30,11 @@ func (j *tableJob) refuse(w write, p *client.Problem) {
 	for _, v := range w.Values {
 		j.orphanBytes += len(v) + bytesPerValue
 	}
-	j.orphans = append(j.orphans, orphan{j, w, reason})
+	if isDisplaced {
+		j.displaced = append(j.displaced, orphan{j, w, reason})
+	} else {
+		j.orphans = append(j.orphans, orphan{j, w, reason})
+	}
 }
 
 // retryOrphans writes them, parents first, until none finds its parent.
@@ -49,9 +55,6 @@ func (j *job) retryOrphans(ctx context.Context) error {
 				return err
 			}
 		}
-	}
-	for _, o := range j.orphans {
-		o.of.record(o.write.Values, Refused, o.reason)
 	}
 	return nil
 }

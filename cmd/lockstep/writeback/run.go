@@ -31,12 +31,15 @@ type Options struct {
 	Tables         []string // in this order; empty: all
 	Where          string   // an expression over row that selects rows of the source; empty: all
 	OverwriteUntil uint64   // rows that differ are overwritten if they were committed at this revision or before
-	DryRun         bool
-	SameValues     bool                         // the groups may have had different conversions
-	SameRows       bool                         // a number from a sequence means the same row in both groups
-	Show           int                          // see Report.Rows
-	Progress       func(table string, rows int) // if set, it is called after each page
-	Warn           func(text string)            // if set, it is told what the run can't check or carry over
+	// DeleteExtra deletes the target's rows that Where selects and the source lacks. It needs a Where. If
+	// OverwriteUntil is given, rows that were committed after it are kept.
+	DeleteExtra bool
+	DryRun      bool
+	SameValues  bool                         // the groups may have had different conversions
+	SameRows    bool                         // a number from a sequence means the same row in both groups
+	Show        int                          // see Report.Rows
+	Progress    func(table string, rows int) // if set, it is called after each page
+	Warn        func(text string)            // if set, it is told what the run can't check or carry over
 }
 
 type job struct {
@@ -44,9 +47,19 @@ type job struct {
 	client Client
 	old    bool // the nodes can't say when a row was committed
 
+	bounded bool // rows of the target that Where doesn't select stay as they are
+	warned  []string
+
+	source      *group
 	rules       *outline.Schema // of the target
 	orphans     []orphan
 	orphanBytes int
+
+	references      []*reference      // of the target
+	extras          []*extra          // that wait for their deletion
+	extraByIdentity map[string]*extra // also the deleted ones
+	released        map[pointer]int   // the children that a dry run would have taken from extra rows
+	displaced       []orphan          // rows whose unique value a waiting extra row may have
 
 	shared    uint64            // the revision up to which the groups had one history
 	strangers map[string]string // by the label of a row in both groups: the stranger that it is or descends from, or ""
@@ -66,32 +79,79 @@ type tableJob struct {
 
 // Run writes rows back. If it fails, the reports have what is known to be done.
 func Run(ctx context.Context, c Client, o Options) ([]*Report, error) {
-	j := &job{Options: o, client: c, strangers: map[string]string{}, unwritten: map[string]bool{}}
+	j := newJob(c, o)
+	tables, err := j.plan(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return j.writeRows(ctx, tables)
+}
+
+func newJob(c Client, o Options) *job {
+	j := &job{
+		Options: o, client: c, bounded: o.DeleteExtra, strangers: map[string]string{}, unwritten: map[string]bool{},
+		extraByIdentity: map[string]*extra{}, released: map[pointer]int{},
+	}
 	if j.Warn == nil {
 		j.Warn = func(string) {}
+	}
+	if j.Progress == nil {
+		j.Progress = func(string, int) {}
+	}
+	return j
+}
+
+// plan checks the options and finds the extra rows. It writes nothing.
+func (j *job) plan(ctx context.Context) (jobs []*tableJob, err error) {
+	if j.DeleteExtra && j.Where == "" {
+		return nil, errNoSelection
 	}
 	tables, err := j.tables(ctx)
 	if err != nil {
 		return nil, err
 	}
-	jobs := make([]tableJob, len(tables))
-	for i, t := range tables {
-		jobs[i] = tableJob{j, t, newReport(t.name)}
-		if err := jobs[i].check(ctx); err != nil {
+	for _, t := range tables {
+		tj := &tableJob{j, t, j.newReport(t.name)}
+		if err := tj.check(ctx); err != nil {
 			return nil, fmt.Errorf("table %s: %w", t.name, err)
 		}
+		jobs = append(jobs, tj)
 	}
+	if !j.DeleteExtra {
+		return jobs, nil
+	}
+	j.references = referencesOf(j.targets)
+	for _, tj := range slices.Backward(jobs) { // children first, so that most transactions are full
+		if err := tj.findExtras(ctx); err != nil {
+			return nil, fmt.Errorf("table %s of %s: %w", tj.table.name, j.Target, err)
+		}
+	}
+	for _, x := range j.extras {
+		j.extraByIdentity[x.identity] = x
+	}
+	return jobs, nil
+}
+
+// writeRows begins with the extra rows, because they may have the unique values of missing ones.
+func (j *job) writeRows(ctx context.Context, jobs []*tableJob) ([]*Report, error) {
 	reports := []*Report{}
+	if j.DeleteExtra { // it changes all tables from the start
+		for _, tj := range jobs {
+			reports = append(reports, tj.report)
+		}
+		if _, err := j.deleteExtras(ctx); err != nil {
+			return reports, err
+		}
+	}
 	for _, tj := range jobs {
-		reports = append(reports, tj.report)
+		if !j.DeleteExtra {
+			reports = append(reports, tj.report)
+		}
 		if err := tj.run(ctx); err != nil {
 			return reports, fmt.Errorf("table %s is incomplete; repeat the command to continue: %w", tj.table.name, err)
 		}
 	}
-	if err := j.retryOrphans(ctx); err != nil {
-		return reports, fmt.Errorf("rows that refer to later ones are incomplete; repeat the command to continue: %w", err)
-	}
-	return reports, nil
+	return reports, j.settle(ctx)
 }
 
 // check finds wrong options before anything is written.
@@ -99,6 +159,11 @@ func (j *tableJob) check(ctx context.Context) error {
 	if j.Where != "" {
 		if _, err := j.find(ctx, j.Source, nil, j.Where, client.QueryOptions{}); err != nil {
 			return fmt.Errorf("--where: %w", err)
+		}
+	}
+	if j.Where != "" && j.bounded {
+		if _, err := j.find(ctx, j.Target, nil, j.Where, client.QueryOptions{}); err != nil {
+			return fmt.Errorf("--where in %s: %w", j.Target, err)
 		}
 	}
 	page, err := j.client.Rows(ctx, j.Target, j.table.name, client.PageOptions{Limit: 1})
@@ -114,7 +179,7 @@ func (j *tableJob) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		rows, err := j.selected(ctx, page)
+		rows, err := j.selected(ctx, j.Source, page)
 		if err != nil {
 			return err
 		}
@@ -125,9 +190,8 @@ func (j *tableJob) run(ctx context.Context) error {
 		if err := j.write(ctx, writes); err != nil {
 			return err
 		}
-		if done += len(page.Rows); j.Progress != nil {
-			j.Progress(j.table.name, done)
-		}
+		done += len(page.Rows)
+		j.Progress(j.table.name, done)
 		if after = page.Next; after == "" {
 			return nil
 		}
@@ -136,7 +200,7 @@ func (j *tableJob) run(ctx context.Context) error {
 
 // selected returns the rows of a page that satisfy Where. One scan with that condition could
 // exceed a query's budget before it finds a row.
-func (j *tableJob) selected(ctx context.Context, page *client.Page) ([]row, error) {
+func (j *tableJob) selected(ctx context.Context, group string, page *client.Page) ([]row, error) {
 	rows := make([]row, len(page.Rows))
 	for i, doc := range page.Rows {
 		if err := json.Unmarshal(doc, &rows[i]); err != nil {
@@ -146,7 +210,7 @@ func (j *tableJob) selected(ctx context.Context, page *client.Page) ([]row, erro
 	if j.Where == "" {
 		return rows, nil
 	}
-	found, err := j.find(ctx, j.Source, rows, j.Where, client.QueryOptions{})
+	found, err := j.find(ctx, group, rows, j.Where, client.QueryOptions{})
 	return slices.Concat(found...), err
 }
 
@@ -201,7 +265,10 @@ func (j *tableJob) compare(ctx context.Context, rows []row) ([]write, error) {
 		}
 		writes = append(writes, w)
 	}
-	return j.permitted(ctx, writes)
+	if writes, err = j.permitted(ctx, writes); err != nil {
+		return nil, err
+	}
+	return j.withoutMoved(ctx, writes)
 }
 
 // permitted returns the writes that replace no row committed after OverwriteUntil, and records the others.
@@ -273,7 +340,7 @@ func (j *tableJob) write(ctx context.Context, writes []write) error {
 		}
 		return j.write(ctx, writes[len(writes)/2:])
 	case client.HasCode(err, "conflict"):
-		j.record(writes[0].Values, Kept, "changed while this command ran")
+		j.record(writes[0].Values, Kept, changedMeanwhile)
 	default:
 		var p *client.Problem
 		errors.As(err, &p)
@@ -288,6 +355,7 @@ func (j *tableJob) recordWritten(w write) {
 			j.record(w.Values, Refused, reason)
 			return
 		}
+		j.releaseReplaced(w)
 	} else if j.table.isTarget && !j.SameRows {
 		j.strangers[j.table.label(w.Values)] = ""
 	}

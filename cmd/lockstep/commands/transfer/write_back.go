@@ -6,28 +6,47 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/cmd/lockstep/writeback"
+	"lockstep/router/client"
 )
 
 // GroupWriteBack returns the subcommand write-back of lockstep group.
 func GroupWriteBack(a *cli.App) *cobra.Command {
 	var o writeback.Options
+	var extent writeback.Extent
+	var yes bool
 	c := command.Remote(a, &cobra.Command{
 		Use:   "write-back SOURCE --to GROUP",
-		Short: "Copy missing rows back from a restored or forked group",
+		Short: "Copy rows, delayed calls and files back from a restored or forked group",
 		Long: `Insert the rows of SOURCE that GROUP doesn't have. That includes rows that were deleted
 on purpose, so look at --dry-run first, and choose with --tables and --where.
 
 If a row has other values in GROUP, it is kept and reported. To undo wrong updates, give
 the revision of the last one as --overwrite-until. Rows written after it are still kept.
-No row is ever deleted.
+
+--delete-extra also deletes the rows of GROUP that SOURCE lacks, if --where selects them.
+It shows the plan and asks first. Nothing cascades: a row is refused if one that stays refers
+to it. It also deletes such calls and files, if --calls and --files select them. If you give
+--overwrite-until, whatever was written after it is kept.
+
+--calls restores delayed calls with their ids, times and senders, and needs an admin. Its
+expression may use ` + selection.CallVariables + `. A call that differs
+is treated like a row that differs. An overdue call may have been made in GROUP already, so
+it is skipped without --overdue. --files copies the files of a folder that are missing or
+differ, with their types and expiry. It keeps one only if it is newer than --overwrite-until.
+
+With any of these three flags, a row that --where no longer selects in GROUP is never
+overwritten. Messages are never copied. The command ends with a list of what it leaves out.
 
 A row that refers to a later one is written after it. Missing rows that refer to each other
 are written in one transaction, so they are refused if they exceed its limits.
@@ -42,10 +61,16 @@ A dry run has the exit code that it predicts.`,
 		Example: `  lockstep group fork bank@1041 bank-before
   lockstep group write-back bank-before --to bank --dry-run
   lockstep group write-back bank-before --to bank --tables accounts --where 'row.balance > 0'
-  lockstep group write-back bank-before --to bank --overwrite-until 1042`,
+  lockstep group write-back bank-before --to bank --overwrite-until 1042
+  lockstep group write-back app-before --to app --where "row.clinic == 'north'" --delete-extra \
+    --calls "params.clinic == 'north'" --files north/`,
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
-		switch o.Source = args[0]; {
+		o.Source = args[0]
+		if err := checkExtent(cmd, o, extent); err != nil {
+			return err
+		}
+		switch {
 		case o.Target == "" || o.Target == o.Source:
 			return cli.Usagef("--to: name the group that gets the rows of %s", o.Source)
 		case o.Show < 0:
@@ -58,12 +83,22 @@ A dry run has the exit code that it predicts.`,
 			return err
 		}
 		defer release()
-		return writeBack(ctx, a, cl, form, o)
+		if o.DeleteExtra && !o.DryRun && !yes {
+			if err := confirmWriteBack(ctx, a, cl, o, extent); err != nil {
+				return err
+			}
+		}
+		return writeBack(ctx, a, cl, form, o, extent)
 	})
 	c.Flags().StringVar(&o.Target, "to", "", "the `GROUP` that gets the rows")
 	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only these `TABLES`, in this order (default: all, parents first)")
 	c.Flags().StringVar(&o.Where, "where", "", "only rows of SOURCE for which this `EXPRESSION` over row is true")
 	c.Flags().Uint64Var(&o.OverwriteUntil, "overwrite-until", 0, "overwrite rows that differ, unless they were written after this `REVISION` of GROUP")
+	c.Flags().BoolVar(&o.DeleteExtra, "delete-extra", false, "delete what is selected in GROUP and missing in SOURCE")
+	c.Flags().StringVar(&extent.Calls, "calls", "", "also restore the delayed calls for which this `EXPRESSION` is true")
+	c.Flags().BoolVar(&extent.Overdue, "overdue", false, "also restore overdue calls, which are made at once and perhaps a second time")
+	c.Flags().StringVar(&extent.Files, "files", "", "also restore the files in the folder with this `PREFIX`")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask before --delete-extra deletes")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "compare and check the rows, and write nothing")
 	c.Flags().BoolVar(&o.SameValues, "same-values", false, "take the values as they are, although only one group has converted a column")
 	c.Flags().BoolVar(&o.SameRows, "same-rows", false, "a number from a sequence means the same row in both groups")
@@ -71,55 +106,80 @@ A dry run has the exit code that it predicts.`,
 	return c
 }
 
-func writeBack(ctx context.Context, a *cli.App, cl writeback.Client, form cli.Format, o writeback.Options) error {
+// checkExtent refuses flags that would select more than the user may mean.
+func checkExtent(cmd *cobra.Command, o writeback.Options, e writeback.Extent) error {
+	if cmd.Flags().Changed("calls") {
+		if _, err := selection.ParseCalls(e.Calls); err != nil {
+			return cli.Usagef("--calls: %v", err)
+		}
+	}
+	if cmd.Flags().Changed("files") {
+		if _, err := selection.ParsePrefix(e.Files); err != nil {
+			return cli.Usagef("--files: %v", err)
+		}
+	}
+	switch {
+	case o.DeleteExtra && o.Where == "":
+		return cli.Usagef("--delete-extra needs --where, which limits what is deleted; write --where true to mean all rows")
+	case e.Overdue && e.Calls == "":
+		return cli.Usagef("--overdue needs --calls, which selects the delayed calls")
+	}
+	return nil
+}
+
+func restoreWithProgress(ctx context.Context, a *cli.App, cl *client.Client, o writeback.Options, e writeback.Extent) (*writeback.Summary, error) {
 	var state atomic.Value
 	state.Store("comparing")
-	o.Progress = func(table string, rows int) { state.Store(table + ": " + strconv.Itoa(rows) + " rows done") }
+	o.Progress = func(what string, count int) { state.Store(what + ": " + strconv.Itoa(count) + " done") }
 	o.Warn = func(text string) { fmt.Fprintln(a.Err, "lockstep: warning:", text) }
 	stop := a.Progress(func() string { return state.Load().(string) })
-	reports, failure := writeback.Run(ctx, cl, o)
-	stop()
-	if reports == nil {
+	defer stop()
+	return writeback.Restore(ctx, cl, o, e)
+}
+
+// confirmWriteBack shows the plan, and asks unless it deletes nothing.
+func confirmWriteBack(ctx context.Context, a *cli.App, cl *client.Client, o writeback.Options, e writeback.Extent) error {
+	o.DryRun = true
+	plan, err := restoreWithProgress(ctx, a, cl, o, e)
+	if err != nil {
+		return err
+	}
+	deletes := func(r *writeback.Report) bool { return r.Counts[writeback.Deleted] > 0 }
+	if !slices.ContainsFunc(reportsOf(plan), deletes) {
+		return nil
+	}
+	var text strings.Builder
+	if err := writeSummary(&text, plan, o); err != nil {
+		return err
+	}
+	fmt.Fprintln(a.Err, text.String())
+	return a.Confirm(&cli.Destruction{Does: "deletes from " + o.Target + " what the plan shows", Name: o.Target, NeedsYes: true})
+}
+
+func writeBack(ctx context.Context, a *cli.App, cl *client.Client, form cli.Format, o writeback.Options, e writeback.Extent) error {
+	summary, failure := restoreWithProgress(ctx, a, cl, o, e)
+	if summary == nil {
 		return failure
 	}
-	doc, err := json.Marshal(map[string]any{"source": o.Source, "group": o.Target, "dry_run": o.DryRun, "complete": failure == nil, "tables": reports})
+	doc, err := json.Marshal(struct {
+		Source   string `json:"source"`
+		Group    string `json:"group"`
+		DryRun   bool   `json:"dry_run"`
+		Complete bool   `json:"complete"`
+		*writeback.Summary
+	}{o.Source, o.Target, o.DryRun, failure == nil, summary})
 	if err == nil {
-		err = a.Show(form, doc, func(w io.Writer) error { return writeBackTable(w, reports, o.DryRun) })
+		err = a.Show(form, doc, func(w io.Writer) error { return writeSummary(w, summary, o) })
 	}
-	for _, r := range reports {
-		if n := r.Counts[writeback.Refused]; n > 0 {
-			err = errors.Join(err, fmt.Errorf("table %s refused %d of the rows; remove the cause and repeat the command", r.Table, n))
+	const remedy = "remove the cause and repeat the command"
+	for _, r := range reportsOf(summary) {
+		switch n := r.Counts[writeback.Refused]; {
+		case n == 0:
+		case r == summary.Calls || r == summary.Files:
+			err = errors.Join(err, fmt.Errorf("%s refused %d of the %s; %s", o.Target, n, r.Table, remedy))
+		default:
+			err = errors.Join(err, fmt.Errorf("table %s refused %d of the rows; %s", r.Table, n, remedy))
 		}
 	}
 	return errors.Join(failure, err)
-}
-
-func writeBackTable(w io.Writer, reports []*writeback.Report, dryRun bool) error {
-	if dryRun {
-		fmt.Fprint(w, "Dry run: nothing was written.\n\n")
-	}
-	counts := cli.NewTable(w, "TABLE", "EQUAL", "INSERTED", "OVERWRITTEN", "KEPT", "REFUSED")
-	rows := cli.NewTable(w, "TABLE", "KEY", "RESULT")
-	unlisted := 0
-	for _, r := range reports {
-		n := r.Counts
-		counts.Add(r.Table, n[writeback.Equal], n[writeback.Inserted], n[writeback.Overwritten], n[writeback.Kept], n[writeback.Refused])
-		unlisted += n[writeback.Inserted] + n[writeback.Overwritten] + n[writeback.Kept] + n[writeback.Refused] - len(r.Rows)
-		for _, row := range r.Rows {
-			result := string(row.Result)
-			if row.Detail != "" {
-				result += ": " + row.Detail
-			}
-			rows.Add(r.Table, fmt.Sprintf("%s", row.Key), result)
-		}
-	}
-	if err := counts.Write(w); err != nil || rows.Len() == 1 {
-		return err
-	}
-	fmt.Fprintln(w)
-	if err := rows.Write(w); err != nil || unlisted == 0 {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "and %d more; raise --show to list them\n", unlisted)
-	return err
 }
