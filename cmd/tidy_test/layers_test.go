@@ -37,6 +37,7 @@ var layers = []string{
 	"cmd/lockstep/testfile",
 	"cmd/lockstep/importer",
 	"cmd/lockstep/tabular",
+	"cmd/lockstep/internal/selection",
 	"cmd/lockstep/internal/origin",
 	"cmd/lockstep/internal/parents",
 	"bench", // only tests and deprecated aliases
