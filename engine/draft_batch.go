@@ -179,6 +179,11 @@ func (v *View) Obstacle(t *schema.Table, key []value.Value, step func() error) (
 	return program.Obstacle(viewReferences{v, step}, t, key)
 }
 
+// ScanReferring visits the rows that refer to a key through f, until visit returns false.
+func (v *View) ScanReferring(f *schema.ForeignKey, key []value.Value, visit func(row value.Value) bool) error {
+	return v.Scan(f.Table, referringSpan(f, key), visit)
+}
+
 type viewReferences struct {
 	view *View
 	step func() error
@@ -189,7 +194,7 @@ func (r viewReferences) Referred(f *schema.ForeignKey, key []value.Value) (value
 }
 
 func (r viewReferences) Referring(f *schema.ForeignKey, key []value.Value, visit func(value.Value) bool) (failed error) {
-	err := r.view.Scan(f.Table, referringSpan(f, key), func(row value.Value) bool {
+	err := r.view.ScanReferring(f, key, func(row value.Value) bool {
 		failed = r.step()
 		return failed == nil && visit(row)
 	})

@@ -2613,6 +2613,17 @@ components:
             table: {type: string}
             matches: {type: integer, format: int64, description: 'The rows that it would change, without those of cascades'}
             cascades: {type: array, items: {type: string}, description: The tables that `on_delete` changes too}
+            cascade_counts:
+              type: array
+              description: What `on_delete` would do in each of these tables. A row counts once, and not if the statement matches it
+              items:
+                type: object
+                required: [table, deleted, set_null]
+                properties:
+                  table: {type: string}
+                  deleted: {type: integer, format: int64}
+                  set_null: {type: integer, format: int64, description: The rows that stay with an emptied reference}
+            counts_cut: {type: boolean, description: 'There were too many rows, so `cascade_counts` has only those of the first matches'}
             obstacle: {type: string, description: Why `on_delete` would stop it}
             skippable: {type: boolean, description: 'With `skip_failed`, the rows with an obstacle stay whole'}
         trace: {type: array, items: {$ref: '#/components/schemas/DryRunStep'}}

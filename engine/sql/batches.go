@@ -36,6 +36,10 @@ type Preview struct {
 	Obstacle string   `json:"obstacle,omitempty"` // why on_delete would stop it
 	// Skippable means that a run with SkipFailed leaves the rows with an obstacle whole.
 	Skippable bool `json:"skippable,omitempty"`
+	// CascadeCounts has an entry for each of Cascades, if the caller may read all their rows.
+	CascadeCounts []CascadeCount `json:"cascade_counts,omitempty"`
+	// CountsCut means that there were too many rows, so CascadeCounts has only those of the first matches.
+	CountsCut bool `json:"counts_cut,omitempty"`
 }
 
 // checkBatched refuses a statement that no rows could make fit for batches, and finds the risks of another.
@@ -330,12 +334,17 @@ func (e *evaluation) preview(b *program.Batch) (p *Preview, err error) {
 			p.Cascades = append(p.Cascades, reached.Name)
 		}
 	}
+	var counter *cascadeCounter
+	if deletes {
+		counter = e.newCascadeCounter()
+	}
 	restricted := e.risks.restricted
 	for from := b.Next; from < b.Before.End && err == nil; {
 		if from, err = e.draft.Window(from, maxWindowRows); err != nil {
 			break
 		}
-		if e.count != nil && (!restricted || p.Obstacle != "") {
+		needsKeys := counter.counts() || restricted && p.Obstacle == ""
+		if e.count != nil && !needsKeys {
 			err = e.each(e.count.request(e.args, nil), false, func(rows *Rows) error {
 				p.Matches += rows.Values()[0].Int()
 				return nil
@@ -348,15 +357,24 @@ func (e *evaluation) preview(b *program.Batch) (p *Preview, err error) {
 			if text := string(value.AppendBinary(nil, value.OfList(key))); text != last {
 				p.Matches, last = p.Matches+1, text
 			}
+			step := func() error { return rows.run.charge(seekCost) }
+			if counter.counts() {
+				if err := counter.add(t, key, step); err != nil {
+					return err
+				}
+			}
 			if !restricted || p.Obstacle != "" {
 				return nil
 			}
-			abort, err := e.draft.View().Committed().Obstacle(t, key, func() error { return rows.run.charge(seekCost) })
+			abort, err := e.draft.View().Committed().Obstacle(t, key, step)
 			if abort != nil {
 				p.Obstacle = abort.Message
 			}
 			return err
 		})
+	}
+	if counter != nil {
+		counter.report(t, p)
 	}
 	return p, err
 }

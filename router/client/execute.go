@@ -85,6 +85,17 @@ type BatchPreview struct {
 	Obstacle string   `json:"obstacle"` // why on_delete would stop it
 	// Skippable means that a run with SkipFailed leaves the rows with an obstacle whole.
 	Skippable bool `json:"skippable"`
+	// CascadeCounts has an entry for each of Cascades. It is empty if the node runs an earlier version.
+	CascadeCounts []CascadeCount `json:"cascade_counts"`
+	// CountsCut means that there were too many rows, so CascadeCounts has only those of the first matches.
+	CountsCut bool `json:"counts_cut"`
+}
+
+// CascadeCount is what on_delete would do to the rows of one table.
+type CascadeCount struct {
+	Table   string `json:"table"`
+	Deleted int64  `json:"deleted"`
+	SetNull int64  `json:"set_null"` // rows that stay
 }
 
 // ExecuteBatch executes one batch, which may change no row. Repeat it until the progress says Done,

@@ -252,14 +252,35 @@ func (b *sqlBatches) writePreview(w io.Writer, d *client.DryRun) error {
 			return err
 		}
 	}
-	if len(rest.Cascades) > 0 {
-		fmt.Fprintf(w, "Through on_delete, it also deletes or changes rows of %s.\n", strings.Join(rest.Cascades, ", "))
+	if err := writeCascades(w, rest); err != nil {
+		return err
+	}
+	if b.verb() == "delete" {
+		fmt.Fprintln(w, "left out: other tables, delayed calls, files and messages, and the copies of these rows in the change feed, the log and backups")
 	}
 	if len(first.Failed) > 0 && rest.Obstacle == "" {
 		fmt.Fprintf(w, "It would fail at %s.\n", cli.Plain(failedRow(rest.Table, first.Failed[0])))
 	}
 	_, err := fmt.Fprintln(w, "The run isn't atomic: others see each batch at once, and an error or interruption undoes nothing.")
 	return err
+}
+
+func writeCascades(w io.Writer, rest *client.BatchPreview) error {
+	if len(rest.Cascades) == 0 {
+		return nil
+	}
+	fmt.Fprintf(w, "Through on_delete, it also deletes or changes rows of %s.\n", strings.Join(rest.Cascades, ", "))
+	if len(rest.CascadeCounts) == 0 { // the node runs an earlier version
+		return nil
+	}
+	if rest.CountsCut {
+		fmt.Fprintln(w, "There are too many to count them all. These are the first:")
+	}
+	t := cli.NewTable(w, "TABLE", "DELETED", "SET NULL")
+	for _, c := range rest.CascadeCounts {
+		t.Add(c.Table, c.Deleted, c.SetNull)
+	}
+	return t.Write(w)
 }
 
 func through(dependents int64) string {
