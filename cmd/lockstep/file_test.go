@@ -14,8 +14,16 @@ func TestFileCommands(t *testing.T) {
 	t.Parallel()
 	info := startOneNode(t)
 	server := addresses(info)
-	// begin PATH ID leaves an unfinished upload with three bytes.
-	begin := func(ts *testscript.TestScript, _ bool, args []string) {
+	testscript.Run(t, testscript.Params{
+		Files: []string{"testdata/files.txtar"}, RequireExplicitExec: true,
+		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "begin": beginUpload(server)},
+		Setup: useServers(server),
+	})
+}
+
+// beginUpload returns the command begin PATH ID, which leaves an unfinished upload with three bytes.
+func beginUpload(server string) func(*testscript.TestScript, bool, []string) {
+	return func(ts *testscript.TestScript, _ bool, args []string) {
 		rq, err := http.NewRequest(http.MethodPut, "http://"+strings.TrimPrefix(server, "http://")+"/v1/groups/bank/files/"+args[0], strings.NewReader("abc"))
 		ts.Check(err)
 		rq.Header, rq.Close = http.Header{"Idempotency-Key": {args[1]}, "Content-Range": {"bytes 0-2/*"}}, true
@@ -25,11 +33,6 @@ func TestFileCommands(t *testing.T) {
 			ts.Fatalf("got %s", rs.Status)
 		}
 	}
-	testscript.Run(t, testscript.Params{
-		Files: []string{"testdata/files.txtar"}, RequireExplicitExec: true,
-		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "begin": begin},
-		Setup: useServers(server),
-	})
 }
 
 // Format 6 refuses to cancel the uploads of other callers. An upload may also end after it was listed.

@@ -1,6 +1,7 @@
 package exporter
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,11 +21,15 @@ type Export struct {
 	Schema   []byte // as JSON
 	Tables   []*Table
 	Warnings []string
+	// Unchosen has the tables that Choose has left out.
+	Unchosen []string
 
 	client *client.Client
 	group  string
-	first  *client.TableRows // of Tables[0]; it chose the revision
+	first  *client.TableRows // it chose the revision; nil if its table is left out
+	where  string
 	rows   atomic.Int64
+	passed atomic.Int64
 }
 
 // Open starts the export of a table, or of all if table is empty. Revision 0 means the current one.
@@ -118,7 +123,7 @@ func (e *Export) Write(ctx context.Context, f Format, tables ...*Table) error {
 
 func (e *Export) writeTable(ctx context.Context, f Format, t *Table) (err error) {
 	rows := e.first
-	if t != e.Tables[0] {
+	if t != e.Tables[0] || rows == nil {
 		if rows, err = e.stream(ctx, t.Name); err != nil {
 			return err
 		}
@@ -128,18 +133,24 @@ func (e *Export) writeTable(ctx context.Context, f Format, t *Table) (err error)
 		return err
 	}
 	var s splitter
-	for rows.Next() {
-		cells, err := s.split(t, rows.Row())
-		if err == nil {
-			t.watchNumbers(cells)
-			err = f.row(t, cells)
-		}
+	write := func(row []byte) error {
+		cells, err := s.split(t, row)
 		if err != nil {
 			return err
 		}
+		t.watchNumbers(cells)
+		t.Written++
 		e.rows.Add(1)
+		return f.row(t, cells)
 	}
-	if err := rows.Err(); err != nil {
+	if e.where != "" {
+		err = e.writeSelected(ctx, t, rows, write)
+	} else {
+		for err == nil && rows.Next() {
+			err = write(rows.Row())
+		}
+	}
+	if err := cmp.Or(err, rows.Err()); err != nil {
 		return err
 	}
 	return f.end(t)
@@ -149,4 +160,8 @@ func (e *Export) writeTable(ctx context.Context, f Format, t *Table) (err error)
 func (e *Export) Rows() int64 { return e.rows.Load() }
 
 // Close ends the export.
-func (e *Export) Close() { e.first.Close() }
+func (e *Export) Close() {
+	if e.first != nil {
+		e.first.Close()
+	}
+}

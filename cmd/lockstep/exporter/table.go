@@ -14,6 +14,8 @@ type Table struct {
 	Name string
 	// Counters are those of its sequences, by column.
 	Counters map[string]int64
+	// Written counts the rows in the export, and Passed those for which the condition of Where is false.
+	Written, Passed int64
 
 	columns []column // the key, then the others by name, as the server sends them
 	key     []string

@@ -133,11 +133,15 @@ func showFileRecord(a *cli.App, form cli.Format, record any, line string) error 
 func fileRemove(a *cli.App) *cobra.Command {
 	var form cli.Format
 	c := filesCommand(a, &cobra.Command{
-		Use:     "remove GROUP PATH...",
-		Short:   "Remove files",
-		Long:    `Remove files one by one. A missing file is an error, but the others are still removed.`,
-		Example: `  lockstep file remove shop invoices/7.pdf invoices/8.pdf`,
-		Args:    cobra.MinimumNArgs(2),
+		Use:   "remove GROUP (PATH... | --prefix PREFIX)",
+		Short: "Remove files",
+		Long: `Remove files one by one. A missing file is an error, but the others are still removed.
+
+--prefix removes all files in a folder and below it, so clinic/1 spares clinic/10/a. The
+command then shows its plan first. If it is interrupted, repeat it.`,
+		Example: `  lockstep file remove shop invoices/7.pdf invoices/8.pdf
+  lockstep file remove shop --prefix tenants/north/ --dry-run`,
+		Args: cobra.MinimumNArgs(2),
 	}, func(cmd *cobra.Command, files *client.Files, args []string) error {
 		var missing error
 		for i, path := range args[1:] {
@@ -159,6 +163,7 @@ func fileRemove(a *cli.App) *cobra.Command {
 	})
 	form.AddFlag(c)
 	a.Destroys(c, cli.ConnectionOf(c), filesLost)
+	addRemoval(a, c, "prefix", "remove all files in the folder `PREFIX` and below it", fileRemoval)
 	return c
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/router/client"
 )
 
@@ -119,10 +120,17 @@ func laterGet(a *cli.App) *cobra.Command {
 }
 
 func laterForget(a *cli.App) *cobra.Command {
-	return a.RequestCommand(&cobra.Command{
-		Use:        "forget GROUP ID",
-		Short:      "Delete a delayed call, so that it never runs",
-		Example:    `  lockstep later forget shop cancel-1042`,
+	c := a.RequestCommand(&cobra.Command{
+		Use:   "forget GROUP (ID | --where EXPRESSION)",
+		Short: "Delete a delayed call, so that it never runs",
+		Long: `Delete one delayed call, or with --where all for which an expression is true, also failed
+ones. The expression can use ` + selection.CallVariables + `. A call for which
+it fails, such as one without that param, stays and is named.
+
+With --where, the command shows its plan first. It deletes the calls one by one, so repeat
+it if it is interrupted. --timeout applies to each request.`,
+		Example: `  lockstep later forget shop cancel-1042
+  lockstep later forget shop --where "params.tenant == 'north'" --dry-run`,
 		SuggestFor: []string{"delete", "remove", "cancel"},
 		Args:       groupAndID,
 	}, cli.Request{
@@ -146,6 +154,8 @@ func laterForget(a *cli.App) *cobra.Command {
 			return json.Marshal(map[string]string{"forgotten": args[1]})
 		},
 	})
+	addRemoval(a, c, "where", "delete all calls for which this `EXPRESSION` is true", callRemoval)
+	return c
 }
 
 func laterRetry(a *cli.App) *cobra.Command {

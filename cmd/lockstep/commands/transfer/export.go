@@ -22,6 +22,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/exporter"
 	"lockstep/cmd/lockstep/internal/origin"
+	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/outline"
 	"lockstep/txlog/outfile"
@@ -40,6 +41,7 @@ type tableExport struct {
 	revision             uint64
 	warnings             []string
 	origin               origin.Origin // with --all
+	part                 exportPart
 }
 
 func exportCommand(a *cli.App) *cobra.Command {
@@ -54,18 +56,25 @@ The name of FILE chooses the format; .gz or .zst at its end compresses it. FILE 
 replaced only by a complete export, and only its owner can read it.
 
 With csv and jsonl, --all writes a new folder with schema.yaml and a file for each
-table. With sql and xlsx, it writes one file.`,
+table. With sql and xlsx, it writes one file. --tables does the same for some tables.
+
+--where, --calls and --files select one tenant's data, and the command then names what it
+leaves out. --where must fit every exported table. --calls can use
+` + selection.CallVariables + `. --files clinic/1 means that folder, and
+not clinic/10. Calls and files need a folder, and are read after the rows, as they are then.`,
 		Example: `  lockstep export bank accounts --out accounts.csv
   lockstep export bank --all --out bank.xlsx
   lockstep export bank --all --format jsonl.zst --out bank-data
-  lockstep export bank --all --format sql | sqlite3 bank.db`,
+  lockstep export bank --all --format sql | sqlite3 bank.db
+  lockstep export clinic --tables patients,visits --where "row.clinic == 'north'" \
+    --calls "params.clinic == 'north'" --files clinics/north/ --out north`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
 			if e.group = args[0]; len(args) == 2 {
 				e.table = args[1]
 			}
-			if e.all == (e.table != "") {
-				return cli.Usagef("give either a table or --all")
+			if err := e.choosePart(cmd); err != nil {
+				return err
 			}
 			if err := e.chooseFormat(); err != nil {
 				return err
@@ -87,6 +96,7 @@ table. With sql and xlsx, it writes one file.`,
 	c.Flags().StringVar(&e.dialect, "dialect", "", "for sql: sqlite or postgresql (default sqlite)")
 	c.Flags().BoolVar(&e.raw, "raw", false, "for csv: don't put ' before text that a spreadsheet would run as a formula")
 	c.Flags().Var((*cli.RevisionFlag)(&e.revision), "at-revision", "export the state at an earlier `REVISION`")
+	e.part.addFlags(c)
 	return c
 }
 
@@ -102,7 +112,9 @@ func exportExtensions(name string) (format, compression string) {
 	return format, compression
 }
 
-func (e *tableExport) writesFolder() bool { return e.all && (e.format == "csv" || e.format == "jsonl") }
+func (e *tableExport) writesFolder() bool {
+	return e.table == "" && (e.format == "csv" || e.format == "jsonl")
+}
 
 // chooseFormat combines --format with the name in --out, and checks the flags that depend on it.
 func (e *tableExport) chooseFormat() error {
@@ -126,6 +138,8 @@ func (e *tableExport) chooseFormat() error {
 		return cli.Usagef("--dialect is for --format sql")
 	case !slices.Contains([]string{"", "sqlite", "postgresql", "postgres"}, e.dialect):
 		return cli.Usagef("--dialect: must be sqlite or postgresql")
+	case e.part.hasMoreThanRows() && (!e.writesFolder() || cli.IsOutput(e.out) || named+namedCompression != ""):
+		return cli.Usagef("--calls and --files need a folder in --out: use csv or jsonl, and --tables instead of a table")
 	case e.writesFolder() && (cli.IsOutput(e.out) || named+namedCompression != ""):
 		return cli.Usagef("--all writes a %s file for each table: name a folder in --out, or use sql or xlsx for one file", e.format)
 	case e.writesFolder():
@@ -156,12 +170,19 @@ func (e *tableExport) run(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
+	e.part.client, e.part.group = cl, e.group
+	if !e.hasRows() {
+		return e.runWithoutRows(ctx)
+	}
 	source, err := exporter.Open(ctx, cl, e.group, e.table, e.revision)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	if e.all {
+	if err := e.part.narrow(ctx, source); err != nil {
+		return err
+	}
+	if e.table == "" {
 		if err := e.readOrigin(ctx, cl, source.Revision); err != nil {
 			return err
 		}
@@ -174,12 +195,15 @@ func (e *tableExport) run(ctx context.Context) error {
 			e.warnings = append(e.warnings, t.LostCounters()...)
 		}
 	}
-	if e.all {
+	if e.all && !e.part.isGiven() {
 		e.warnings = append(e.warnings, source.Omitted(ctx)...)
 	}
 	e.warnings = append(e.warnings, source.UnfinishedRuns(ctx)...)
 	for _, text := range append(source.Warnings, e.warnings...) {
 		fmt.Fprintln(e.app.Err, "lockstep: warning:", text)
+	}
+	if e.part.isGiven() {
+		return e.reportPart(source)
 	}
 	if cli.IsOutput(e.out) {
 		return nil
@@ -195,6 +219,9 @@ func (e *tableExport) run(ctx context.Context) error {
 func (e *tableExport) write(ctx context.Context, source *exporter.Export) error {
 	if began := time.Now(); !cli.IsOutput(e.out) || !cli.IsInteractive(e.app.Out) {
 		defer e.app.Progress(func() string {
+			if e.part.isGiven() {
+				return fmt.Sprintf("exported %s of %s rows", humanize.Comma(source.Rows()), humanize.Comma(source.Rows()+source.Passed())) + e.part.counts()
+			}
 			rate := float64(source.Rows()) / time.Since(began).Seconds()
 			return fmt.Sprintf("exported %s rows, %s per second", humanize.Comma(source.Rows()), humanize.Comma(int64(rate)))
 		})()
@@ -229,14 +256,22 @@ func (e *tableExport) writeFile(ctx context.Context, source *exporter.Export, na
 	return file.Commit()
 }
 
-// writeFolder needs a new folder, so that files of two exports never mix.
-func (e *tableExport) writeFolder(ctx context.Context, source *exporter.Export) error {
+// createFolder needs a new folder, so that files of two exports never mix.
+func (e *tableExport) createFolder() (*outfile.Folder, error) {
 	folder, err := outfile.CreateFolder(e.out)
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return cli.Usagef("the folder %s is in use: name a new one in --out", e.out)
+		return nil, cli.Usagef("the folder %s is in use: name a new one in --out", e.out)
 	case err != nil:
-		return cli.Usagef("--out: %w", err)
+		return nil, cli.Usagef("--out: %w", err)
+	}
+	return folder, nil
+}
+
+func (e *tableExport) writeFolder(ctx context.Context, source *exporter.Export) error {
+	folder, err := e.createFolder()
+	if err != nil {
+		return err
 	}
 	defer folder.Discard()
 	schema, err := tree.JSONToYAML(source.Schema)
@@ -255,6 +290,9 @@ func (e *tableExport) writeFolder(ctx context.Context, source *exporter.Export) 
 		return err
 	}
 	if err := e.writeOrigin(folder.Path(exportedOrigin), source.Schema); err != nil {
+		return err
+	}
+	if err := e.part.write(ctx, folder); err != nil {
 		return err
 	}
 	return folder.Commit()

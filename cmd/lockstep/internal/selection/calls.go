@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockstep/engine/lang"
@@ -22,6 +23,9 @@ const maxCost = 1_000_000
 
 // maxNamed limits the undecided calls that a Tally names.
 const maxNamed = 5
+
+// maxJSONInteger is the largest integer that a node sends as a number.
+const maxJSONInteger = 1<<53 - 1
 
 // hiddenText is what a node shows instead of each param, unless the caller may read all tables.
 const hiddenText = "(hidden)"
@@ -48,7 +52,7 @@ func ParseCalls(expression string) (*Calls, error) {
 		return nil, err
 	}
 	text := lang.Type{Kind: lang.KString}
-	scope := lang.NewScope(lang.TxNone).ForMessages().With( // the slots are in the order of Matches
+	scope := lang.NewScope(lang.TxNone).ForMessages().With( // the slots are in the order of evaluate
 		lang.Var{Name: "id", Type: text, Slot: 0},
 		lang.Var{Name: "procedure", Type: text, Slot: 1},
 		lang.Var{Name: "params", Type: lang.Type{Kind: lang.KJSON}, Slot: 2},
@@ -78,6 +82,38 @@ func (c *Calls) Matches(d *client.DelayedCall) (bool, error) {
 	if c.readsParams && areHidden(params) {
 		return false, ErrHidden
 	}
+	matches, err := c.evaluate(d, params)
+	if err != nil || !c.condition.MissesDecimals() {
+		return matches, err
+	}
+	// The condition compares with a number, and a node sends large integers as text.
+	otherwise, err := c.evaluate(d, withLargeIntegers(params))
+	if err == nil && otherwise != matches {
+		return false, errors.New("an integer beyond 2^53 is text here, so write string(params.NAME) == '…'")
+	}
+	return matches, nil
+}
+
+// withLargeIntegers returns the params with numbers for the texts that may stand for them.
+func withLargeIntegers(params value.Value) value.Value {
+	if params.Kind() != value.Map {
+		return params
+	}
+	values := slices.Clone(params.Elems())
+	for i, v := range values {
+		if v.Kind() != value.String {
+			continue
+		}
+		n, err := strconv.ParseInt(v.Str(), 10, 64)
+		if err == nil && (n > maxJSONInteger || n < -maxJSONInteger) {
+			values[i] = value.OfInt(n)
+		}
+	}
+	converted, _ := value.OfMap(slices.Clone(params.Keys()), values) // the keys of a map differ
+	return converted
+}
+
+func (c *Calls) evaluate(d *client.DelayedCall, params value.Value) (bool, error) {
 	due := value.OfTimestamp(d.Due.Unix(), int32(d.Due.Nanosecond()))
 	slots := []value.Value{value.OfString(d.ID), value.OfString(d.Procedure), params, value.OfString(d.Status), value.OfString(d.Schedule), due}
 	result, fault := c.condition.Eval(&lang.Frame{Slots: slots, Meter: &lang.Meter{Limit: maxCost}})
@@ -85,6 +121,12 @@ func (c *Calls) Matches(d *client.DelayedCall) (bool, error) {
 		return false, fault
 	}
 	return result.Bool(), nil
+}
+
+// HasHiddenParams reports whether the node has withheld the values of a call's params.
+func HasHiddenParams(d *client.DelayedCall) bool {
+	params, err := value.FromJSON(d.Params)
+	return err == nil && areHidden(params)
 }
 
 func areHidden(params value.Value) bool {

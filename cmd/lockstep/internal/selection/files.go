@@ -1,11 +1,14 @@
 package selection
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 
 	"lockstep/router/client"
 )
@@ -34,4 +37,32 @@ func ParsePrefix(text string) (Prefix, error) {
 // only those that the caller may read. An error ends the iteration.
 func (p Prefix) Files(ctx context.Context, files *client.Files, o client.ReadOptions) iter.Seq2[*client.FileInfo, error] {
 	return files.List(ctx, client.ListFilesOptions{ReadOptions: o, Prefix: string(p), PageSize: pageSize})
+}
+
+// LeftOut names what Files lacks, although it may belong to the folder's tenant.
+func (p Prefix) LeftOut(ctx context.Context, files *client.Files) (texts []string, err error) {
+	namesake := strings.TrimSuffix(string(p), "/")
+	_, err = files.Stat(ctx, namesake)
+	switch {
+	case err == nil:
+		texts = append(texts, fmt.Sprintf("the file %s, which has the folder's name but isn't in it", namesake))
+	case client.HasCode(err, "unknown_file"), client.HasCode(err, "forbidden"): // a role may end at the folder
+	default:
+		return nil, err
+	}
+	count, first := 0, ""
+	for u, err := range files.Uploads(ctx, client.ListUploadsOptions{Prefix: string(p), PageSize: pageSize}) {
+		if client.HasCode(err, "forbidden") {
+			return append(texts, "any unfinished uploads, which this caller may not list"), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		count, first = count+1, cmp.Or(first, u.Path)
+	}
+	if count > 0 {
+		texts = append(texts, fmt.Sprintf("%s, such as that of %s; lockstep file uploads lists them, and lockstep file cancel ends them",
+			english.Plural(count, "unfinished upload", ""), first))
+	}
+	return texts, nil
 }

@@ -23,15 +23,18 @@ func TestAPrefixIsAFolder(t *testing.T) {
 }
 
 func TestACallIsSelectedOrNotOrUndecided(t *testing.T) {
-	d := &client.DelayedCall{ID: "north/7", Procedure: "remind", Status: "failed", Due: time.Unix(86400, 0), Params: []byte(`{"clinic":"north","n":7}`)}
+	d := &client.DelayedCall{ID: "north/7", Procedure: "remind", Status: "failed", Due: time.Unix(86400, 0), Params: []byte(`{"clinic":"north","n":7,"big":"9007199254740993"}`)}
 	for expression, want := range map[string]string{
-		"params.clinic == 'north' && params.n == 7":      "true",
-		"params.clinic == 'northwest'":                   "false",
-		"id.startsWith('north/') && status == 'failed'":  "true",
-		"due == timestamp('1970-01-02T00:00:00Z')":       "true",
-		"params.tenant != 'north'":                       "no such key",
-		"has(params.tenant) && params.tenant == 'north'": "false",
-		"procedure == 'bill' && params.tenant == 'x'":    "false",
+		"params.clinic == 'north' && params.n == 7":                 "true",
+		"params.clinic == 'northwest'":                              "false",
+		"id.startsWith('north/') && status == 'failed'":             "true",
+		"due == timestamp('1970-01-02T00:00:00Z')":                  "true",
+		"params.big == 9007199254740993":                            "beyond 2^53",
+		"params.big == 9007199254740992":                            "false",
+		"string(params.big) == '9007199254740993' && params.n == 7": "true",
+		"params.tenant != 'north'":                                  "no such key",
+		"has(params.tenant) && params.tenant == 'north'":            "false",
+		"procedure == 'bill' && params.tenant == 'x'":               "false",
 	} {
 		calls, err := ParseCalls(expression)
 		if err != nil {

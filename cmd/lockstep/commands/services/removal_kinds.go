@@ -1,0 +1,91 @@
+package services
+
+import (
+	"context"
+	"fmt"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/selection"
+	"lockstep/router/client"
+)
+
+// callRemoval is lockstep later forget --where.
+func callRemoval(expression, group string, cl *client.Client) (*removal, error) {
+	calls, err := selection.ParseCalls(expression)
+	if err != nil {
+		return nil, err
+	}
+	each := func(ctx context.Context, visit func(removable) error) (leftOut []string, _ error) {
+		var tally selection.Tally
+		for d, err := range calls.Each(ctx, cl, group, &tally) {
+			if err != nil {
+				return nil, err
+			}
+			detail := fmt.Sprintf("%s %.100s, %s, due at %s", d.Procedure, d.Params, d.Status, dueText(d.Due))
+			forget := func(ctx context.Context) (bool, error) { return forgetIfSelected(ctx, cl.Timers(group), calls, d.ID) }
+			if err := visit(removable{name: d.ID, detail: detail, remove: forget}); err != nil {
+				return nil, err
+			}
+		}
+		if tally.Others > 0 {
+			leftOut = append(leftOut, cli.Counted(tally.Others, "delayed call")+" for which the expression is false")
+		}
+		if tally.Undecided > 0 {
+			leftOut = append(leftOut, tally.Warning())
+		}
+		return append(leftOut,
+			"schedules, and calls that a prepared transaction across groups has yet to store",
+			"rows, files and messages, and the copies of these calls in the log and in backups"), nil
+	}
+	return &removal{noun: "delayed call", place: "for which the expression is true", each: each}, nil
+}
+
+// forgetIfSelected reads a call again, because its page may be old. Forgetting takes no condition, so
+// a call that replaces it between the two requests is still lost.
+func forgetIfSelected(ctx context.Context, timers *client.Timers, calls *selection.Calls, id string) (bool, error) {
+	d, err := timers.Call(ctx, id)
+	if err == nil {
+		if selected, _ := calls.Matches(&d); !selected { // the last reading counts it if it is undecided
+			return false, nil
+		}
+		err = timers.ForgetCall(ctx, id)
+	}
+	if client.HasCode(err, "unknown_call") {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// fileRemoval is lockstep file remove --prefix.
+func fileRemoval(text, group string, cl *client.Client) (*removal, error) {
+	prefix, err := selection.ParsePrefix(text)
+	if err != nil {
+		return nil, err
+	}
+	files := cl.Files(group)
+	each := func(ctx context.Context, visit func(removable) error) ([]string, error) {
+		for f, err := range prefix.Files(ctx, files, client.ReadOptions{}) {
+			if err != nil {
+				return nil, err
+			}
+			remove := func(ctx context.Context) (bool, error) { return removeIfPresent(ctx, files, f.Path) }
+			if err := visit(removable{name: f.Path, detail: fileSize(f.Size), remove: remove}); err != nil {
+				return nil, err
+			}
+		}
+		leftOut, err := prefix.LeftOut(ctx, files)
+		return append(leftOut,
+			"the content of removed files, which stays for an hour, and its copies in the log and in backups",
+			"files in other folders, delayed calls, messages and rows, even those that name these files"), err
+	}
+	return &removal{noun: "file", place: "below " + string(prefix), each: each}, nil
+}
+
+// removeIfPresent needs no condition, because a file that was replaced is still in the folder.
+func removeIfPresent(ctx context.Context, files *client.Files, path string) (bool, error) {
+	_, err := files.Remove(ctx, path, client.RemoveFileOptions{})
+	if client.HasCode(err, "unknown_file") {
+		return false, nil
+	}
+	return err == nil, err
+}
