@@ -16,7 +16,7 @@ const (
 // Operations declares them. Only the group may run them.
 func Operations() program.Operations {
 	return program.Operations{
-		OpBegin: {},
+		OpBegin: {Params: []program.Param{program.StringParam("coordinators")}},
 		OpStep:  {},
 		OpReady: {},
 		OpDone:  {Params: []program.Param{program.UintParam("mark")}},
@@ -24,7 +24,9 @@ func Operations() program.Operations {
 }
 
 // Begin returns the operation that marks the present revision.
-func Begin() program.Typed { return program.NewOperation(OpBegin, nil).Own() }
+func Begin(coordinators string) program.Typed {
+	return program.NewOperation(OpBegin, nil, value.OfString(coordinators)).Own()
+}
 
 // Step returns the operation that settles erasures and takes the next step of a sweep.
 func Step() program.Typed { return program.NewOperation(OpStep, nil).Own() }

@@ -28,11 +28,14 @@ type Erasure struct {
 	ReadyMillis            int64
 	DoneRevision           uint64 // all nodes have confirmed
 	DoneMillis             int64
+	// Coordinators has the names of View.CoordinatingGroups at the mark, with spaces between them. The state forgets those before it is ready.
+	Coordinators string
 }
 
 func (e *Erasure) fields(c *record.Codec) {
 	record.Numbers(c, &e.Mark, &e.Index, &e.Incarnation, &e.ReadyRevision, &e.DoneRevision)
 	record.Numbers(c, &e.BeganMillis, &e.DueMillis, &e.ReadyMillis, &e.DoneMillis)
+	record.Texts(c, &e.Coordinators)
 }
 
 // Point is a moment by each of a group's counters and clocks.

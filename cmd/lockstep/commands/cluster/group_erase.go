@@ -120,7 +120,7 @@ func showRemains(w io.Writer, all []api.Remainder) error {
 	if len(all) == 0 {
 		return nil
 	}
-	fmt.Fprint(w, "\nThese may still have the data. No erasure deletes them:\n")
+	fmt.Fprint(w, "\nThese may still have the data. Remove them or let them end, and then erase again:\n")
 	t := cli.NewTable(w, "KIND", "NAME", "NODE", "COUNT", "UNTIL", "DO")
 	for _, r := range all {
 		var count, until string

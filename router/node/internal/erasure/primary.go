@@ -50,7 +50,10 @@ func (s *Service) step(c *replica.Replica) error {
 	case op != nil:
 		return s.operate(c, *op)
 	case s.repeats(c, all):
-		err := s.operate(c, engine.BeginErasure())
+		begin, err := s.beginning(s.Self.Ctx, c)
+		if err == nil {
+			err = s.operate(c, begin)
+		}
 		l.isAlone = err == nil
 		return err
 	case all.Ready.Mark > all.Done.Mark:

@@ -16,8 +16,14 @@ import (
 // clockMargin allows for a backup that was dated by another clock than the erasure.
 const clockMargin = time.Minute
 
+// otherCoordinators stands for the coordinating groups that a search hasn't reached. No group can have this name.
+const otherCoordinators = "(others)"
+
 // elsewhere lists what the catalog knows of the group's data outside of it.
 func elsewhere(cat *catalog.Catalog, group string, e engine.Erasure) (all []api.Remainder) {
+	for _, name := range strings.Fields(e.Coordinators) {
+		all = append(all, api.Remainder{Kind: api.RemainsCoordinated, Name: name, Do: "it has the params and results of transactions across groups: erase it too"})
+	}
 	for _, t := range cat.Tasks {
 		if t.Group == group && t.Definition != nil && t.Definition.Mirror != nil {
 			all = append(all, api.Remainder{

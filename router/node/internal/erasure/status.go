@@ -11,6 +11,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/partition"
+	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/monitor"
@@ -56,10 +57,29 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 	case c.ClusterPaused():
 		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: "a restored cluster erases nothing while it is paused: run lockstep cluster resume"}
 	}
-	if _, err := c.Operate(ctx, engine.BeginErasure()); err != nil {
+	op, err := s.beginning(ctx, c)
+	if err != nil {
 		return api.Erasure{}, err
 	}
-	return s.describe(ctx, c, 0)
+	o, err := c.Operate(ctx, op)
+	if err != nil {
+		return api.Erasure{}, err
+	}
+	return s.describe(ctx, c, o.Revision)
+}
+
+// beginning returns the operation that begins an erasure, with the other groups that may have records of this one's parts.
+func (s *Service) beginning(ctx context.Context, c *replica.Replica) (program.Typed, error) {
+	view, err := c.State.View()
+	if err != nil {
+		return program.Typed{}, err
+	}
+	defer view.Close()
+	names, complete, err := view.CoordinatingGroups(ctx.Done())
+	if !complete {
+		names = append(names, otherCoordinators)
+	}
+	return engine.BeginErasure(slices.DeleteFunc(names, func(name string) bool { return name == c.Group })...), err
 }
 
 // Status implements erasureroutes.Eraser.
