@@ -89,6 +89,8 @@ type Home struct {
 	Fork bool
 	// Pause pauses its push consumers and timers, which may have acted on a later state before.
 	Pause bool
+	// NoHistory leaves out the past of a Fork (lifecycle_history.go).
+	NoHistory bool
 }
 
 // MoveTo adapts a restored state to its new home. It is not an entry, because the new log
@@ -145,6 +147,9 @@ func (m *Machine) MoveTo(h Home) error {
 			return err
 		}
 		m.restartHistory() // under this name, the earlier revisions meant other states
+	}
+	if h.Fork && h.NoHistory {
+		return m.forgetHistory()
 	}
 	return nil
 }

@@ -1246,26 +1246,40 @@ paths:
         - {name: cluster, in: query, schema: {type: boolean}, description: 'The group is part of the restore that /v1/cluster/restore has begun'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
-        '201':
-          description: The group accepts updates
-          content:
-            application/json:
-              schema:
-                allOf:
-                  - {$ref: '#/components/schemas/GroupStatus'}
-                  - type: object
-                    required: [recording, restored_revision, restored_time, transactions, digests]
-                    properties:
-                      recording: {type: string, description: 'The recorded group'}
-                      restored_revision: {type: integer, format: int64}
-                      restored_time: {type: string, format: date-time}
-                      transactions: {type: integer, format: int64, description: 'Executed again'}
-                      digests: {type: integer, format: int64, description: 'Number of verified digests'}
-                      settings_left_out: {type: array, items: {type: string}, description: 'Those of the recorded group that the new one lacks, and labels if it had any'}
-                      settings_unknown: {type: boolean, description: 'The recording does not have them'}
-                      roles: {type: array, items: {type: string}, description: 'The roles that reach the new group''s data, besides the admins of the cluster. Only those admins get the names'}
-                      hidden_roles: {type: integer, format: int64, description: 'The number of such roles, for other callers'}
+        '201': {$ref: '#/components/responses/RestoredAnswer'}
         '202': {description: The node has taken the part}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/restore/no-history:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    post:
+      tags: [recovery]
+      operationId: restoreGroupWithoutHistory
+      summary: Create a group with one state of a recording or another group, and nothing of its past
+      description: >-
+        Like restoreGroup, but it leaves out earlier revisions, the change feed, ids and outcomes, messages, drops, failed calls, removed
+        files and uploads, and gives up a schema change in progress. Files, consumers, delayed calls and unfinished runs stay.
+      parameters:
+        - {name: from, in: query, schema: {type: string}, description: 'A group to fork, instead of a recording in the body'}
+        - {name: at, in: query, schema: {type: string}, description: 'The last revision or time to restore; everything by default'}
+        - {name: nodes, in: query, schema: {type: string}, description: 'Comma-separated names'}
+        - {name: copies, in: query, schema: {type: integer, format: int64, minimum: 1}}
+        - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
+        - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
+        - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
+        - {name: settings, in: query, schema: {type: boolean}, description: 'Take the settings and labels of the recorded group'}
+      requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+      responses:
+        '201': {$ref: '#/components/responses/RestoredAnswer'}
+        '202': {description: The node has taken the part}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/past:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [recovery]
+      operationId: getPast
+      summary: Measure how much of the past a group has, and so its forks and backups
+      responses:
+        '200': {description: The measures, content: {application/json: {schema: {$ref: '#/components/schemas/History'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/settings:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
@@ -2259,6 +2273,27 @@ components:
     GroupAnswer: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
     PartitionAnswer: {description: The copy, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionStatus'}}}}
     RemovalAnswer: {description: Progress of the removal, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
+    RestoredAnswer:
+      description: The group accepts updates
+      content:
+        application/json:
+          schema:
+            allOf:
+              - {$ref: '#/components/schemas/GroupStatus'}
+              - type: object
+                required: [recording, restored_revision, restored_time, transactions, digests]
+                properties:
+                  recording: {type: string, description: 'The recorded group'}
+                  restored_revision: {type: integer, format: int64}
+                  restored_time: {type: string, format: date-time}
+                  transactions: {type: integer, format: int64, description: 'Executed again'}
+                  digests: {type: integer, format: int64, description: 'Number of verified digests'}
+                  settings_left_out: {type: array, items: {type: string}, description: 'Those of the recorded group that the new one lacks, and labels if it had any'}
+                  settings_unknown: {type: boolean, description: 'The recording does not have them'}
+                  roles: {type: array, items: {type: string}, description: 'The roles that reach the new group''s data, besides the admins of the cluster. Only those admins get the names'}
+                  hidden_roles: {type: integer, format: int64, description: 'The number of such roles, for other callers'}
+                  history: {$ref: '#/components/schemas/History'}
+                  no_history: {type: boolean, description: 'The new group lacks `history`, which is that of the recorded state'}
     SettingsAnswer: {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
     NodeAnswer: {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
     SitesAnswer: {description: The sites, content: {application/json: {schema: {$ref: '#/components/schemas/SiteStatus'}}}}
@@ -3624,7 +3659,25 @@ components:
         revision: {type: integer, format: int64}
         backup: {type: string, description: 'The recording that the group was restored from'}
         failover: {type: string, description: 'The site that took over, if the recovery was part of a failover'}
+        no_history: {type: boolean, description: 'The restore or fork has left out the history of the recording'}
         may_be_lost: {type: array, items: {$ref: '#/components/schemas/LostRevisions'}}
+    History:
+      type: object
+      description: 'What the state of a group has besides its rows. A copy without history keeps only its files, delayed calls and unfinished runs.'
+      required: [ids, messages, dead_messages, drops, failed_calls, files, delayed_calls, unfinished_runs]
+      properties:
+        since_revision: {type: integer, format: int64, description: 'How far back the change feed and earlier revisions reach, with deleted and replaced rows'}
+        since_time: {type: string, format: date-time}
+        ids: {type: integer, format: int64, description: 'Those of transactions, with their outcomes, and of messages'}
+        more_ids: {type: boolean, description: 'The count has stopped at a million'}
+        messages: {type: integer, format: int64}
+        dead_messages: {type: integer, format: int64}
+        drops: {type: integer, format: int64, description: 'Dropped tables and columns that can be restored'}
+        failed_calls: {type: integer, format: int64}
+        schema_change: {type: boolean, description: 'One is in progress'}
+        files: {type: integer, format: int64}
+        delayed_calls: {type: integer, format: int64}
+        unfinished_runs: {type: integer, format: int64, description: 'Runs over a table. Each has its params and the key at which it stands'}
     LostRevisions:
       type: object
       description: 'Revisions on an unavailable copy.'

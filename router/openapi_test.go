@@ -120,7 +120,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 	err := description(t).CheckMembers(map[string]any{
 		"ClusterStatus": api.ClusterStatus{}, "NodeStatus": api.NodeStatus{}, "CertificateStatus": api.CertificateStatus{}, "GroupStatus": api.GroupStatus{}, "GroupFault": api.GroupFault{},
 		"PartitionStatus": api.PartitionStatus{}, "Progress": api.Progress{}, "Divergence": api.Divergence{}, "CatalogStatus": api.CatalogStatus{},
-		"Recovered": api.Recovered{}, "LostRevisions": api.LostRevisions{}, "TaskBrief": api.TaskBrief{}, "TaskFailure": api.TaskFailure{}, "Trouble": api.Trouble{}, "InDoubt": api.InDoubt{},
+		"Recovered": api.Recovered{}, "History": api.History{}, "LostRevisions": api.LostRevisions{}, "TaskBrief": api.TaskBrief{}, "TaskFailure": api.TaskFailure{}, "Trouble": api.Trouble{}, "InDoubt": api.InDoubt{},
 		"SchemaChange": api.SchemaChange{}, "SchemaPlan": api.SchemaPlan{}, "SchemaPass": api.SchemaPass{}, "SchemaLoss": api.SchemaLoss{}, "Dropping": api.Dropping{},
 		"Node": api.NodeDetail{}, "NodeChange": api.NodeChange{}, "GroupSpec": api.GroupSpec{}, "PartitionSpec": api.PartitionSpec{}, "Removal": api.Removal{},
 		"Handover": api.Handover{}, "VerifyReport": api.VerifyReport{}, "VerifiedCopy": api.VerifiedCopy{},

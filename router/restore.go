@@ -19,6 +19,13 @@ import (
 // large one on a typical network, though not at exportRate.
 const restoreDrainTime = time.Minute
 
+// A restore without history has a path of its own, because the first release ignores unknown
+// parameters and would copy the history.
+const (
+	routeRestore          = "restore"
+	routeRestoreNoHistory = "restore_no_history"
+)
+
 // Restores creates groups from recordings. Refusals are an *api.Problem.
 type Restores interface {
 	// MayRestore checks whether Restore can succeed, before the recording is uploaded.
@@ -108,6 +115,7 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	spec.Bytes = int64(rq.HTTP.Request.Header.ContentLength())
 	spec.Name, spec.Wait, spec.By, from = rq.Group, rq.Timeout, string(args.Peek("by")), string(args.Peek("from"))
 	spec.WithSettings, spec.OfCluster = rq.Flag("settings", false), rq.Flag("cluster", false)
+	spec.NoHistory = rq.route.Name == routeRestoreNoHistory
 	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {
 		return spec, from, &api.Problem{Code: "malformed", Detail: detail}
 	}

@@ -29,7 +29,10 @@ type partedRestores struct {
 	byKey map[partedKey]*partedRestore
 }
 
-type partedKey struct{ caller, group, upload string }
+type partedKey struct {
+	caller, group, upload string
+	noHistory             bool
+}
 
 // partedRestore is a running Restore, and the reader of its recording.
 type partedRestore struct {
@@ -70,7 +73,8 @@ func (rq *Request) partOffset() int { return rq.HTTP.QueryArgs().GetUintOrZero("
 // isMiddlePart reports whether a request is neither the first nor the last part of a restore. Those
 // would flood the audit log, so it has only those that are refused for good.
 func (rq *Request) isMiddlePart() bool {
-	return rq.route.Name == "restore" && rq.Text("upload") != "" && rq.partOffset() > 0 && rq.HTTP.Request.Header.ContentLength() > 0
+	restores := rq.route.Name == routeRestore || rq.route.Name == routeRestoreNoHistory
+	return restores && rq.Text("upload") != "" && rq.partOffset() > 0 && rq.HTTP.Request.Header.ContentLength() > 0
 }
 
 // repeatsPart reports whether clients send a part again after this problem.
@@ -120,7 +124,7 @@ func partsElsewhere() *api.Problem {
 
 // find returns a request's restore. The part at offset 0 begins it.
 func (all *partedRestores) find(rq *Request, spec api.RestoreSpec) (*partedRestore, *api.Problem) {
-	s, key := rq.srv, partedKey{rq.Caller.Who().Name, rq.Group, rq.Text("upload")}
+	s, key := rq.srv, partedKey{rq.Caller.Who().Name, rq.Group, rq.Text("upload"), spec.NoHistory}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	maps.DeleteFunc(all.byKey, func(_ partedKey, r *partedRestore) bool {

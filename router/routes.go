@@ -2,6 +2,7 @@ package router
 
 import (
 	"math"
+	"slices"
 
 	"lockstep/engine/program"
 )
@@ -140,6 +141,12 @@ func (s *Server) schemaRoutes() []Route {
 
 // recordingRoutes stream a group's history out of the cluster, or into it.
 func (s *Server) recordingRoutes() []Route {
+	restore := Method{
+		Verb: POST, Needs: MayAdminister, Traits: drains, Precheck: s.checkRestore, Serve: s.restore,
+		Params: []Param{Text("from"), Text("at"), Text("nodes"), Number("copies", 1, math.MaxInt32), Text("by"), Text("upload"), Number("offset", 0, math.MaxInt64), Flag("settings")},
+	}
+	restoreAll := restore
+	restoreAll.Params = append(slices.Clone(restore.Params), Flag("cluster"))
 	return []Route{
 		{Name: "export", Path: "/v1/groups/{group}/export", Where: KnownGroup, Methods: []Method{
 			{Verb: GET, Needs: MayAdminister, Params: []Param{oneOf("from", "start", "now"), Text("follow"), Flag("settings")}, Serve: s.export},
@@ -148,11 +155,11 @@ func (s *Server) recordingRoutes() []Route {
 			Verb: GET, Needs: AnyCaller, Traits: Compress | tokenInURL, Serve: changes,
 			Params: []Param{Text("from"), Flag("follow"), Text("tables"), Text("topics"), Text("where"), Flag("layout"), Text(paramAccessToken)},
 		}}},
+		{Name: "past", Path: "/v1/groups/{group}/past", Feature: "measures of a group's history", Where: Replica, Methods: []Method{
+			{Verb: GET, Needs: MayAdminister, Body: MaxDocumentBytes, Serve: reading(getPast)},
+		}},
 		// The group doesn't exist yet.
-		{Name: "restore", Path: "/v1/groups/{group}/restore", Where: AnyNode, Methods: []Method{{
-			Verb: POST, Needs: MayAdminister, Traits: drains, Precheck: s.checkRestore, Serve: s.restore,
-			Params: []Param{Text("from"), Text("at"), Text("nodes"), Number("copies", 1, math.MaxInt32), Text("by"), Text("upload"), Number("offset", 0, math.MaxInt64),
-				Flag("settings"), Flag("cluster")},
-		}}},
+		{Name: routeRestore, Path: "/v1/groups/{group}/restore", Where: AnyNode, Methods: []Method{restoreAll}},
+		{Name: routeRestoreNoHistory, Path: "/v1/groups/{group}/restore/no-history", Where: AnyNode, Methods: []Method{restore}},
 	}
 }

@@ -21,6 +21,7 @@ var layers = []string{
 	"cmd/lockstep/testrun",
 	"cmd/lockstep/complete",
 	"cmd/lockstep/internal/series",
+	"cmd/lockstep/internal/history",
 	"cmd/lockstep/internal/command",
 	"cmd/lockstep/internal/movetext",
 	"cmd/lockstep/cli",

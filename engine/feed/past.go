@@ -10,16 +10,21 @@ import (
 
 // TimeOf returns tx.now of the entry that made a revision.
 func TimeOf(store keyspace.Reader, revision uint64) (millis int64, err error) {
-	found := false
-	err = eachRecord(store, revision-1, func(_, record []byte) (bool, error) {
-		d := openChanges(record)
-		millis, found = d.millis, true
-		return false, d.err
-	})
+	millis, found, err := TimeAfter(store, revision-1)
 	if err != nil {
 		return 0, err
 	}
 	return millis, keyspace.Missing(found, "time of a revision")
+}
+
+// TimeAfter returns tx.now of the first record after a revision, from which on the feed must have row changes.
+func TimeAfter(store keyspace.Reader, revision uint64) (millis int64, found bool, err error) {
+	err = eachRecord(store, revision, func(_, record []byte) (bool, error) {
+		d := openChanges(record)
+		millis, found = d.millis, true
+		return false, d.err
+	})
+	return millis, found, err
 }
 
 // CollectReplaced finds the rows that a table had at a revision, and that transactions after another

@@ -54,6 +54,9 @@ type Restoration struct {
 	// Continues means that the group stays the same, as in a recovery, because all others are restored
 	// with it. Otherwise it becomes a fork.
 	Continues bool
+	// GuardRewrite may wrap the reader of the state while Home.NoHistory has it written anew, which takes
+	// as much disk space again. An error of that reader ends the restore. It may be nil.
+	GuardRewrite func(io.Reader) io.Reader
 }
 
 // Restored describes a state that was restored.
@@ -61,6 +64,8 @@ type Restored struct {
 	Report             // To is its position in the recorded history
 	Incarnation uint64 // the group's new one
 	Revision    uint64 // the first one in that incarnation
+	// History is that of the recorded state, also if it was left out. It is zero if the group Continues.
+	History engine.History
 }
 
 type restoring struct {
@@ -244,8 +249,8 @@ func (r *run) newIncarnation() (*Restored, error) {
 			break
 		}
 	}
-	r.into.Home.Fork = !r.into.Continues
-	if err := r.recorded.MoveTo(r.into.Home); err != nil {
+	history, err := r.moveHome()
+	if err != nil {
 		return nil, err
 	}
 	pos := r.recorded.Position()
@@ -255,5 +260,21 @@ func (r *run) newIncarnation() (*Restored, error) {
 	if err := r.recorded.Close(); err != nil {
 		return nil, err
 	}
-	return &Restored{Report: r.report, Incarnation: pos.Incarnation, Revision: pos.Revision}, nil
+	return &Restored{Report: r.report, Incarnation: pos.Incarnation, Revision: pos.Revision, History: history}, nil
+}
+
+// moveHome adapts the state to its new group, and returns the history that a fork had before.
+func (r *run) moveHome() (history engine.History, err error) {
+	home := r.into.Home
+	home.Fork = !r.into.Continues
+	if !home.Fork {
+		return history, r.recorded.MoveTo(home)
+	}
+	if history, err = r.recorded.history(); err != nil {
+		return history, err
+	}
+	if err := r.recorded.MoveTo(home); err != nil || !home.NoHistory {
+		return history, err
+	}
+	return history, r.recorded.rewrite(r.into.GuardRewrite, r.stop)
 }

@@ -60,6 +60,8 @@ type RestoreSpec struct {
 	WithSettings bool
 	// OfCluster makes it a part of the cluster's restore. The group then continues the recorded one.
 	OfCluster bool
+	// NoHistory leaves out all that the recorded state has of the past.
+	NoHistory bool
 }
 
 // Restored describes a restored group.
@@ -82,6 +84,9 @@ type Restored struct {
 	// callers get only their number, in HiddenRoles.
 	Roles       []string `json:"roles,omitempty"`
 	HiddenRoles int      `json:"hidden_roles,omitempty"`
+	// History is that of the recorded state. The new group has all of it, unless NoHistory is set.
+	History   *History `json:"history,omitempty"`
+	NoHistory bool     `json:"no_history,omitempty"`
 }
 
 // RecoveryPlan is a proposed recovery for an operator to approve.
@@ -155,6 +160,8 @@ type Recovered struct {
 	// Backup names the recording that the group was restored from. It is empty if the group was
 	// rebuilt from a replica.
 	Backup string `json:"backup,omitempty"`
+	// NoHistory means that the restore or fork has left out the recording's history.
+	NoHistory bool `json:"no_history,omitempty"`
 	// Failover names the site that took over, if the recovery was part of a failover.
 	Failover  string          `json:"failover,omitempty"`
 	MayBeLost []LostRevisions `json:"may_be_lost,omitempty"`

@@ -33,6 +33,9 @@ type RestoreOptions struct {
 	WithSettings bool
 	// OfCluster makes it a part of the restore that ContinueRestore has begun.
 	OfCluster bool
+	// NoHistory leaves out the past: earlier revisions, the change feed, ids, messages, drops, failed
+	// calls and removed files. A node of an earlier version refuses it.
+	NoHistory bool
 }
 
 // Restore creates a new group from a recording, or from another group's history if body is nil. It
@@ -58,6 +61,9 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 		query.Set("cluster", "true")
 	}
 	r := &call{method: http.MethodPost, path: groupPath(group, "restore"), query: query, write: true}
+	if o.NoHistory {
+		r.path = groupPath(group, "restore", "no-history")
+	}
 	var t tries
 	first := int(c.current.Load())
 	for t.attempts < len(c.servers) {
@@ -67,11 +73,19 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 		if err == nil {
 			return doc, nil
 		}
+		if o.NoHistory && HasCode(err, "not_found") {
+			return nil, fmt.Errorf("%s runs a version that can't leave out the history, so nothing was made; ask an upgraded node: %w", server, err)
+		}
 		if again := t.note(r, err); !again || !neverSent(err) {
 			return nil, t.settle(r, err)
 		}
 	}
 	return nil, t.failure(c, r)
+}
+
+// Past returns the server's document on how much of the past a group has, and so its forks and backups.
+func (c *Client) Past(ctx context.Context, group string) (json.RawMessage, error) {
+	return c.administer(ctx, http.MethodGet, groupPath(group, "past"), nil, nil)
 }
 
 // upload sends a body of any size once.

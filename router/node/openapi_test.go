@@ -158,6 +158,8 @@ GET /v1/cluster/restore
 POST /v1/cluster/restore  {"finish": true}
 POST /v1/cluster/resume
 POST /v1/groups/copied/restore?from=bank&nodes=n1
+GET /v1/groups/bank/past
+POST /v1/groups/present/restore/no-history?from=bank&nodes=n1
 POST /v1/groups  {"name": "queue", "nodes": ["n1"]}
 PUT /v1/groups/queue/schema  {"topics": {"jobs": {}}}
 POST /v1/groups/queue/topics/jobs  {"value": 1, "key": "a"}
@@ -267,6 +269,7 @@ OPTIONS /v1/tasks/web/health
 DELETE /v1/tasks/web
 DELETE /v1/groups/bank/partitions/n2
 DELETE /v1/groups/copied
+DELETE /v1/groups/present
 DELETE /v1/groups/queue
 DELETE /v1/groups/timed
 PATCH /v1/nodes/n1  {"labels": {"site": "east"}}

@@ -11,6 +11,9 @@
 // replica. Package reconcile takes the same steps as for a recovery. SweepRestores removes folders
 // that no group starts from.
 //
+// A group without history gets its state rewritten in that folder first, so no file of a replica ever has
+// what was left out. The table recoveries says which group and revision a fork comes from.
+//
 // The restore of a whole cluster (cluster.go) adds the catalog's rows in steps, and its groups through
 // Restore. These keep their identity, their prepared parts and their own pauses, so they count as recovered.
 // Instead, the catalog's table restore pauses the whole cluster until ResumeCluster.

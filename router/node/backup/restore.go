@@ -19,6 +19,7 @@ import (
 	"lockstep/engine/recording"
 	"lockstep/engine/replay"
 	"lockstep/engine/store"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/callers"
@@ -230,15 +231,17 @@ func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *api.Restor
 		return nil, err
 	}
 	home := catalog.HomeOf(cat, catalog.Group{Name: spec.Name, Labels: spec.Labels, RawSettings: given})
+	home.NoHistory = spec.NoHistory
 	if spec.OfCluster {
 		home.Revision = max(home.Revision, share.Saved.Revision+lostRevisions)
 	}
-	done, err = replay.Restore(ctx, &diskCheckReader{contextReader{ctx, file}, bk}, replay.Restoration{
+	guard := func(r io.Reader) io.Reader { return &diskCheckReader{contextReader{ctx, r}, bk} }
+	done, err = replay.Restore(ctx, guard(file), replay.Restoration{
 		Store:    store.Options{Dir: dir, Cache: bk.Replicas.BlockCache(), Log: bk.Self.Log.With("restoring", spec.Name), MemTableBytes: restoreMemTable},
 		Env:      bk.Self.Env,
 		Revision: spec.AtRevision, TimeMillis: spec.AtMillis,
 		Incarnation: cat.LastIncarnation(spec.Name) + 1, BegunMillis: bk.Self.Clock.Now().UnixMilli(),
-		Home: home, Format: bk.Catalog.ClusterFormat(), Continues: spec.OfCluster,
+		Home: home, Format: bk.Catalog.ClusterFormat(), Continues: spec.OfCluster, GuardRewrite: guard,
 	})
 	if err != nil {
 		return nil, err
@@ -277,7 +280,7 @@ func restoredGroup(spec *api.RestoreSpec, nodes []catalog.Node, at txlog.NodeID,
 		"time":   now.UTC().Format(time.RFC3339Nano),
 		"plan": map[string]any{
 			"token": token, "incarnation": done.Incarnation, "node": done.Node, "revision": done.To.Revision,
-			"backup": prose.RecordingOf + done.Group, "continues": firstShard != 0,
+			"backup": prose.RecordingOf + done.Group, "continues": firstShard != 0, "no_history": spec.NoHistory,
 		},
 	}
 	if spec.Labels == nil {
@@ -324,6 +327,9 @@ func (bk *Manager) awaitRestored(ctx context.Context, spec *api.RestoreSpec, don
 	r := api.Restored{
 		Recording: done.Group, Restored: done.To.Revision, Time: time.UnixMilli(done.To.TimeMillis).UTC(),
 		Transactions: done.Transactions, Digests: done.Compared.Equal, Incarnation: done.Incarnation,
+	}
+	if !spec.OfCluster {
+		r.History, r.NoHistory = router.HistoryOf(done.History), spec.NoHistory
 	}
 	var err error
 	r.GroupStatus, err = process.Await(ctx, bk.Self, func() (s api.GroupStatus, is bool) {

@@ -28,6 +28,7 @@ var (
 // signature must not compile.
 var (
 	_ router.SQLRights       = (*View)(nil)
+	_ router.HistoryView     = (*View)(nil)
 	_ router.HidingView      = (*View)(nil)
 	_ router.RetentionCapper = (*schemaCatalog)(nil)
 )

@@ -12,6 +12,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/history"
 	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/router/node/clusterbackup"
@@ -34,6 +35,9 @@ settings. Nothing pauses meanwhile. lockstep cluster restore brings it all back.
 
 FOLDER is on this machine, or is s3://BUCKET/PREFIX. If it has an earlier backup of this
 cluster, the command adds only what is new, and removes nothing.
+
+A backup has each group's history too, such as earlier revisions with their deleted rows.
+The command says how much the groups have now. Earlier points in FOLDER have more.
 
 Nodes do the same by themselves, on a schedule or continuously: see --backup-cluster in
 lockstep serve --help.
@@ -92,7 +96,7 @@ lockstep serve --help.
 			Note  string `json:"note,omitempty"`
 			*clusterbackup.Point
 		}{w.Place(), w.Written.Load(), w.Health().Note, p}
-		return a.ShowValue(form, saved, func(to io.Writer) error {
+		err = a.ShowValue(form, saved, func(to io.Writer) error {
 			t := cli.NewTable(to)
 			t.Add("backup", saved.Place)
 			t.Add("point", timeText(p.Time.UnixMilli()))
@@ -103,6 +107,15 @@ lockstep serve --help.
 			}
 			return t.Write(to)
 		})
+		if err != nil {
+			return err
+		}
+		var groups []string
+		for _, g := range p.Groups {
+			groups = append(groups, g.Name)
+		}
+		history.NoteBackup(ctx, a.Err, cl, groups...)
+		return nil
 	})
 	c.Flags().StringVar(&out, "out", "", "the `FOLDER` to write to, or s3://BUCKET/PREFIX")
 	c.Flags().BoolVar(&full, "full", false, "save every group anew, as after a change of keys")

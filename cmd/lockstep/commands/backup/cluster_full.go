@@ -11,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/history"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -49,13 +50,18 @@ func fullAtNodes(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.
 	} else if err != nil {
 		return err
 	}
-	return a.ShowValue(form, full, func(w io.Writer) error {
+	err = a.ShowValue(form, full, func(w io.Writer) error {
 		t := cli.NewTable(w)
 		t.Add("backup", full.Folder)
 		t.Add("has", "all groups and the catalog in full, from "+timeText(full.Since.UnixMilli())+" or later")
 		t.Add("written", writtenText(full.Bytes, full.Encrypted)+", by "+full.Node)
 		return t.Write(w)
 	})
+	if err != nil {
+		return err
+	}
+	history.NoteClusterBackup(ctx, a.Err, cl)
+	return nil
 }
 
 // awaitFull updates latest until it is done. It repeats the order only for a node that has taken over,

@@ -15,6 +15,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/history"
 	"lockstep/engine/recording"
 	"lockstep/engine/replay"
 	"lockstep/router/backups"
@@ -133,7 +134,15 @@ func record(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Forma
 	if cli.IsOutput(out) {
 		return nil
 	}
-	return showRecording(a, form, out, &s)
+	if err := showRecording(a, form, out, &s); err != nil {
+		return err
+	}
+	if s.Snapshot {
+		history.NoteBackup(ctx, a.Err, cl, group)
+	} else {
+		history.NoteWholeLog(a.Err)
+	}
+	return nil
 }
 
 // countingWriter counts bytes and keeps the write error, to distinguish it from a read error.

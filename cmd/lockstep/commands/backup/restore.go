@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/history"
 	"lockstep/engine/entry"
 	"lockstep/engine/recording"
 	"lockstep/router/api"
@@ -42,6 +43,7 @@ func (f *restoreFlags) flags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.Nodes, "nodes", nil, "the `NODES` that hold its copies")
 	c.Flags().IntVar(&f.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; default 3, or as many as there are nodes")
 	c.Flags().BoolVar(&f.WithSettings, "with-settings", false, "give it the settings and labels of the original group, instead of the defaults")
+	c.Flags().BoolVar(&f.NoHistory, "no-history", false, "leave out the past: earlier revisions, deleted rows, ids, messages and drops")
 }
 
 func (f *restoreFlags) check() error {
@@ -64,7 +66,8 @@ func restoreCommand(a *cli.App) *cobra.Command {
 		Long: `Create a new group from a backup or any recording (lockstep replay export), in any
 cluster. The file is checked first. Then a node executes it and compares its digests.
 Outcomes are restored too, so a transaction that is resent with its id doesn't run
-twice.
+twice. So are earlier revisions with their deleted rows. --no-history leaves out all
+of that, as for lockstep group fork.
 
 --at restores the state at a revision or time within the recording. If you give several
 files, such as full backups and the logs between them, the command picks those it needs.
@@ -229,10 +232,17 @@ group's creation, otherwise from a backup on the answering node. The source grou
 working. Schedules, delayed calls, push consumers and the removal of expired files and
 messages are paused in the new group. The command says how to resume them. Rows still expire.
 
+The new group also has the original's history: its readers see deleted rows in earlier
+revisions and in the change feed. --no-history leaves out those, and all ids and
+outcomes, messages, dropped tables and columns, failed calls, removed files and uploads.
+It gives up a schema change in progress. Files, consumers, delayed calls and unfinished
+runs over a table stay.
+
 Roles with a pattern such as bank* reach the new group if its name fits. The command
 names them. To see them first, give --dry-run, which checks nothing else.`,
 		Example: `  lockstep group fork bank bank-trial
-  lockstep group fork bank@1042 bank-debug`,
+  lockstep group fork bank@1042 bank-debug
+  lockstep group fork bank-trial staging --no-history`,
 		Args: cobra.ExactArgs(2),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
 			var past bool
@@ -282,6 +292,7 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 	} else if len(r.LeftOut) > 0 {
 		fmt.Fprintf(a.Err, "It has the defaults instead of the original's %s. To take those, create it with --with-settings.\n", cli.Plain(strings.Join(r.LeftOut, ", ")))
 	}
+	history.NoteRestored(a.Err, &r)
 	listRoles(a.Err, &r)
 	listPauses(ctx, a.Err, cl, group)
 	return nil
@@ -296,6 +307,10 @@ func restoredTable(w io.Writer, doc json.RawMessage) error {
 	t.Add("group", fmt.Sprintf("%s, as %s was at revision %d, %s", r.Name, r.Recording, r.Restored, timeText(r.Time.UnixMilli())))
 	t.Add("checked", fmt.Sprintf("%s executed again, %s equal", cli.Counted(r.Transactions, "transaction"), cli.Counted(r.Digests, "digest")))
 	t.Add("now", fmt.Sprintf("at revision %d, primary %s", r.Revision, r.Primary))
+	if r.NoHistory && r.History != nil {
+		t.Add("left out", cmp.Or(history.PastText(r.History), "nothing"))
+		t.Add("kept", history.KeptText(r.History))
+	}
 	return t.Write(w)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/history"
 	"lockstep/cmd/lockstep/taskrun"
 	"lockstep/router/client"
 )
@@ -255,6 +256,9 @@ that case the run continues, and its result appears in lockstep task get.`,
 			}
 			if err := a.Show(f.form, run.Raw, func(w io.Writer) error { return runSheet(w, run) }); err != nil {
 				return err
+			}
+			if args[0] == "backup" && run.Status == "done" {
+				history.NoteBackup(ctx, a.Err, cl, f.group)
 			}
 			return taskrun.Error(run, wait)
 		}),
