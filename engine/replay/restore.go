@@ -238,7 +238,13 @@ func (r *run) ends() error {
 
 // newIncarnation starts new incarnations up to the required number, each of which skips a
 // million revisions, and flushes the result.
-func (r *run) newIncarnation() (*Restored, error) {
+func (r *run) newIncarnation() (_ *Restored, err error) {
+	var history engine.History
+	if !r.into.Continues {
+		if history, err = r.recorded.history(); err != nil {
+			return nil, err
+		}
+	}
 	for {
 		pos := r.recorded.Position()
 		next := entry.Incarnation{TimeMillis: r.into.BegunMillis, Number: pos.Incarnation + 1}
@@ -249,8 +255,7 @@ func (r *run) newIncarnation() (*Restored, error) {
 			break
 		}
 	}
-	history, err := r.moveHome()
-	if err != nil {
+	if err := r.moveHome(); err != nil {
 		return nil, err
 	}
 	pos := r.recorded.Position()
@@ -263,18 +268,15 @@ func (r *run) newIncarnation() (*Restored, error) {
 	return &Restored{Report: r.report, Incarnation: pos.Incarnation, Revision: pos.Revision, History: history}, nil
 }
 
-// moveHome adapts the state to its new group, and returns the history that a fork had before.
-func (r *run) moveHome() (history engine.History, err error) {
+// moveHome adapts the state to its new group.
+func (r *run) moveHome() error {
 	home := r.into.Home
 	home.Fork = !r.into.Continues
-	if !home.Fork {
-		return history, r.recorded.MoveTo(home)
+	if err := r.recorded.MoveTo(home); err != nil {
+		return err
 	}
-	if history, err = r.recorded.history(); err != nil {
-		return history, err
+	if home.Fork && home.NoHistory {
+		return r.recorded.rewrite(r.into.GuardRewrite, r.stop)
 	}
-	if err := r.recorded.MoveTo(home); err != nil || !home.NoHistory {
-		return history, err
-	}
-	return history, r.recorded.rewrite(r.into.GuardRewrite, r.stop)
+	return nil
 }
