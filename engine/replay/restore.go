@@ -54,6 +54,9 @@ type Restoration struct {
 	// Continues means that the group stays the same, as in a recovery, because all others are restored
 	// with it. Otherwise it becomes a fork.
 	Continues bool
+	// GuardRewrite may wrap the reader of the state while Home.NoHistory has it written anew, which takes
+	// as much disk space again. An error of that reader ends the restore. It may be nil.
+	GuardRewrite func(io.Reader) io.Reader
 }
 
 // Restored describes a state that was restored.
@@ -61,6 +64,8 @@ type Restored struct {
 	Report             // To is its position in the recorded history
 	Incarnation uint64 // the group's new one
 	Revision    uint64 // the first one in that incarnation
+	// History is that of the recorded state, also if it was left out. It is zero if the group Continues.
+	History engine.History
 }
 
 type restoring struct {
@@ -233,7 +238,13 @@ func (r *run) ends() error {
 
 // newIncarnation starts new incarnations up to the required number, each of which skips a
 // million revisions, and flushes the result.
-func (r *run) newIncarnation() (*Restored, error) {
+func (r *run) newIncarnation() (_ *Restored, err error) {
+	var history engine.History
+	if !r.into.Continues {
+		if history, err = r.recorded.history(); err != nil {
+			return nil, err
+		}
+	}
 	for {
 		pos := r.recorded.Position()
 		next := entry.Incarnation{TimeMillis: r.into.BegunMillis, Number: pos.Incarnation + 1}
@@ -244,8 +255,7 @@ func (r *run) newIncarnation() (*Restored, error) {
 			break
 		}
 	}
-	r.into.Home.Fork = !r.into.Continues
-	if err := r.recorded.MoveTo(r.into.Home); err != nil {
+	if err := r.moveHome(); err != nil {
 		return nil, err
 	}
 	pos := r.recorded.Position()
@@ -255,5 +265,18 @@ func (r *run) newIncarnation() (*Restored, error) {
 	if err := r.recorded.Close(); err != nil {
 		return nil, err
 	}
-	return &Restored{Report: r.report, Incarnation: pos.Incarnation, Revision: pos.Revision}, nil
+	return &Restored{Report: r.report, Incarnation: pos.Incarnation, Revision: pos.Revision, History: history}, nil
+}
+
+// moveHome adapts the state to its new group.
+func (r *run) moveHome() error {
+	home := r.into.Home
+	home.Fork = !r.into.Continues
+	if err := r.recorded.MoveTo(home); err != nil {
+		return err
+	}
+	if home.Fork && home.NoHistory {
+		return r.recorded.rewrite(r.into.GuardRewrite, r.stop)
+	}
+	return nil
 }
