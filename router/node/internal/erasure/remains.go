@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/engine"
+	"lockstep/engine/prose"
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
@@ -24,6 +25,9 @@ func elsewhere(cat *catalog.Catalog, group string, e engine.Erasure) (all []api.
 	for _, name := range strings.Fields(e.Coordinators) {
 		all = append(all, api.Remainder{Kind: api.RemainsCoordinated, Name: name, Do: "it has the params and results of transactions across groups: erase it too"})
 	}
+	for _, name := range forksOf(cat, group, e) {
+		all = append(all, api.Remainder{Kind: api.RemainsInFork, Name: name, Do: "delete the data there too and erase that group, or delete the group and its backups"})
+	}
 	for _, t := range cat.Tasks {
 		if t.Group == group && t.Definition != nil && t.Definition.Mirror != nil {
 			all = append(all, api.Remainder{
@@ -33,6 +37,34 @@ func elsewhere(cat *catalog.Catalog, group string, e engine.Erasure) (all []api.
 		}
 	}
 	return all
+}
+
+// forksOf returns the groups that were made of a state from before the erasure, also through other forks.
+// The catalog has only the name of a source, so a namesake's forks are included.
+func forksOf(cat *catalog.Catalog, group string, e engine.Erasure) (names []string) {
+	hasData := map[string]bool{}
+	inherits := func(r api.Recovered) bool {
+		source, isCopy := strings.CutPrefix(r.Backup, prose.RecordingOf)
+		if source != group {
+			return isCopy && hasData[source]
+		}
+		isClean := e.ReadyRevision != 0 && r.Revision >= e.ReadyRevision || r.NoHistory && r.Revision >= e.Mark
+		return isCopy && !isClean
+	}
+	for grows := true; grows; {
+		grows = false
+		for _, r := range cat.Recoveries { // it also has deleted groups
+			if !hasData[r.Group] && r.Group != group && inherits(r.Recovered) {
+				hasData[r.Group], grows = true, true
+			}
+		}
+	}
+	for _, g := range cat.Groups {
+		if g.Name != group && slices.ContainsFunc(cat.RecoveriesOf(g), inherits) {
+			names = append(names, g.Name)
+		}
+	}
+	return names
 }
 
 // setAside lists this node's folders with earlier states of the group.

@@ -1,0 +1,64 @@
+package erasure
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/prose"
+	"lockstep/router/api"
+	"lockstep/router/backups"
+	"lockstep/router/node/catalog"
+)
+
+func TestForksAreListedIfTheyHaveAnEarlierState(t *testing.T) {
+	cat := &catalog.Catalog{}
+	fork := func(name, source string, revision uint64, noHistory, exists bool) {
+		from := api.Recovered{Backup: prose.RecordingOf + source, Revision: revision, NoHistory: noHistory}
+		cat.Recoveries = append(cat.Recoveries, catalog.Recovery{Group: name, Recovered: from})
+		if exists {
+			cat.Groups = append(cat.Groups, catalog.Group{Name: name})
+		}
+	}
+	fork("grandchild", "deleted", 99, true, true)
+	fork("deleted", "clinic", 5, false, false)
+	fork("bare-early", "clinic", 9, true, true)
+	fork("bare-late", "clinic", 10, true, true)
+	fork("with-past", "clinic", 19, false, true)
+	fork("after", "clinic", 20, false, true)
+	fork("of-clean", "after", 30, false, true)
+	fork("unrelated", "shop", 1, false, true)
+	fork("clinic", "clinic", 1, false, true)
+	got := forksOf(cat, "clinic", engine.Erasure{Mark: 10, ReadyRevision: 20})
+	if want := []string{"grandchild", "bare-early", "with-past"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestBackupsAreSuspectUntilAFullOneFollowsTheErasure(t *testing.T) {
+	ready := time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)
+	at := func(hours time.Duration, isLog bool) backups.Backup {
+		return backups.Backup{Time: ready.Add(hours * time.Hour), Log: isLog}
+	}
+	files := []backups.Backup{at(-5, false), at(1, true), at(2, false), at(3, true), at(4, false)}
+	e := engine.Erasure{ReadyRevision: 7, ReadyMillis: ready.UnixMilli()}
+	for _, c := range []struct {
+		files []backups.Backup
+		e     engine.Erasure
+		want  int64
+	}{{files, e, 2}, {files[:2], e, 2}, {files[2:], e, 0}, {files, engine.Erasure{}, 5}} {
+		if got := suspects(c.files, c.e); got != c.want {
+			t.Errorf("%d suspects among %v, want %d", got, c.files, c.want)
+		}
+	}
+}
+
+func TestARevisionFindsTheFirstErasureThatCoversIt(t *testing.T) {
+	all := engine.Erasures{Done: engine.Erasure{Mark: 10}, Ready: engine.Erasure{Mark: 20}, Waiting: []engine.Erasure{{Mark: 30}, {Mark: 40}}}
+	for revision, want := range map[uint64]uint64{0: 40, 1: 10, 10: 10, 11: 20, 30: 30, 31: 40, 41: 0} {
+		if got := covering(all, revision).Mark; got != want {
+			t.Errorf("revision %d: the mark %d, want %d", revision, got, want)
+		}
+	}
+}
