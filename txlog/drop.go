@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -24,7 +25,8 @@ func (g *Group) DropThrough(ctx context.Context, index uint64) error {
 	if g.witness {
 		return nil // it has only indexes, terms and members, and the library can't shorten its log
 	}
-	d := dropping{Group: g, cut: index - index%largeFileIndexes + largeFileIndexes}
+	last := min(index, math.MaxUint64-largeFileIndexes) // the cut must not overflow to 0
+	d := dropping{Group: g, cut: last - last%largeFileIndexes + largeFileIndexes}
 	for wait := g.host.ticks(1); ; wait = min(2*wait, dropRetry) {
 		missing, err := d.step(ctx)
 		if err == nil && missing == "" {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -184,6 +185,15 @@ func TestAnIdleGroupDropsEntriesAfterItsLastSnapshot(t *testing.T) {
 		e.expect(secret)
 	}
 	e.commit(g, "it goes on")
+}
+
+func TestDroppingThroughTheHighestIndexDoesNotClaimSuccess(t *testing.T) {
+	e := newErasing(t, vfs.Default)
+	g := e.start(2, e.machine(2))
+	e.commit(g, "it stays")
+	if err := g.DropThrough(briefly(t), math.MaxUint64); err == nil {
+		t.Error("nothing was dropped, and there is no error")
+	}
 }
 
 func TestScrubRewritesABottomTableWithAnEntryAndItsDeletion(t *testing.T) {
