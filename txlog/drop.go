@@ -116,7 +116,9 @@ func (d *dropping) syncState(ctx context.Context, requests snapshotRequests) err
 		return nil
 	}
 	// A state that Raft has refused may occupy the folder that the snapshot needs.
-	err := d.host.withLog(func(s *logStore) error { return s.large().removeUnusedStates(replicaKey{d.id, d.replica}) })
+	err := d.host.withLog(func(s *logStore) error {
+		return d.host.unlessListing(func() error { return s.large().removeUnusedStates(replicaKey{d.id, d.replica}) })
+	})
 	if errors.Is(err, ErrClosed) {
 		return err
 	}

@@ -42,6 +42,8 @@ type Host struct {
 
 	scrubs chan struct{} // full during a Scrub
 
+	listingSnapshots sync.RWMutex // held shared while a replica starts or is removed, see unlessListing
+
 	closing sync.Map // by shard, the stopped groups whose state machines may still be open
 
 	reading sync.RWMutex // held shared while the log store is read outside the library
@@ -258,7 +260,7 @@ func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 		cfg.NonVoting = !votes
 	}
 	create := func(uint64, uint64) statemachine.IOnDiskStateMachine { return &lent{g.machine} }
-	if err := h.nh.StartOnDiskReplica(members, join, create, h.replica(cfg)); err != nil {
+	if err := h.listing(func() error { return h.nh.StartOnDiskReplica(members, join, create, h.replica(cfg)) }); err != nil {
 		h.leave(g)
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, libraryError(err))
 	}
@@ -399,7 +401,7 @@ func (h *Host) RemoveData(ctx context.Context, shard, replica uint64) error {
 		// group to be stopped.
 		remove = func(_ context.Context, shard, replica uint64) error { return h.nh.RemoveData(shard, replica) }
 	}
-	if err := remove(ctx, shard, replica); err != nil {
+	if err := h.listing(func() error { return remove(ctx, shard, replica) }); err != nil {
 		return fmt.Errorf("txlog: removing replica %d of group %d: %w", replica, shard, libraryError(err))
 	}
 	h.withheld.forget(replicaKey{shard, replica})

@@ -63,6 +63,23 @@ func unlessGone(err error) error {
 	return err
 }
 
+// listing starts or removes a replica. The library then lists its snapshots, and panics if one vanishes.
+func (h *Host) listing(call func() error) error {
+	h.listingSnapshots.RLock()
+	defer h.listingSnapshots.RUnlock()
+	return call()
+}
+
+// unlessListing calls remove, unless the library may be listing snapshots or another removal runs. The caller
+// tries again later. To wait here would hold up all other starts behind one that loads a large state.
+func (h *Host) unlessListing(remove func() error) error {
+	if !h.listingSnapshots.TryLock() {
+		return nil
+	}
+	defer h.listingSnapshots.Unlock()
+	return remove()
+}
+
 // snapshotsOf returns the folders of a replica's snapshots, including temporary ones.
 func (s *largeStore) snapshotsOf(key replicaKey) ([]string, error) {
 	return folders(s.fs, s.dir, "snapshot-part-*", fmt.Sprintf(replicaFolder, key.shard, key.replica), "snapshot-*")
@@ -152,7 +169,7 @@ func (s *largeStore) storedCommit(key replicaKey) (uint64, error) {
 
 // removeStates deletes the received states that nobody needs, and waits for the library to shrink the others.
 func (s scrubbing) removeStates(ctx context.Context) error {
-	const reason = "a state is being received or loaded there: try again later, and start its replica if that is stopped"
+	const reason = "a state is being received or loaded there, or a replica is starting: try again later, and start its replica if that is stopped"
 	return s.until(ctx, reason, func() (left []string, err error) {
 		replicas, err := folders(s.fs, s.dir, "snapshot-part-*", "snapshot-*-*")
 		if err != nil {
@@ -178,13 +195,16 @@ func (s scrubbing) removeStatesIn(dir string) (left []string, err error) {
 	if _, err := fmt.Sscanf(s.fs.PathBase(dir), replicaFolder, &key.shard, &key.replica); err != nil {
 		return nil, &NotScrubbedError{[]string{dir}, errors.New("it is not a folder of the log: move it away")}
 	}
-	wiped, err := s.isWiped(key)
-	switch {
-	case wiped:
-		err = s.removeAllStates(key, dir)
-	case err == nil:
-		err = s.removeUnusedStates(key)
-	}
+	err = s.host.unlessListing(func() error {
+		wiped, err := s.isWiped(key)
+		switch {
+		case err != nil:
+			return err
+		case wiped:
+			return s.removeAllStates(key, dir)
+		}
+		return s.removeUnusedStates(key)
+	})
 	if err != nil {
 		return nil, &NotScrubbedError{[]string{dir}, err}
 	}
