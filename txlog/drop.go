@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -24,7 +25,8 @@ func (g *Group) DropThrough(ctx context.Context, index uint64) error {
 	if g.witness {
 		return nil // it has only indexes, terms and members, and the library can't shorten its log
 	}
-	d := dropping{Group: g, cut: index - index%largeFileIndexes + largeFileIndexes}
+	last := min(index, math.MaxUint64-largeFileIndexes) // the cut must not overflow to 0
+	d := dropping{Group: g, cut: last - last%largeFileIndexes + largeFileIndexes}
 	for wait := g.host.ticks(1); ; wait = min(2*wait, dropRetry) {
 		missing, err := d.step(ctx)
 		if err == nil && missing == "" {
@@ -114,7 +116,9 @@ func (d *dropping) syncState(ctx context.Context, requests snapshotRequests) err
 		return nil
 	}
 	// A state that Raft has refused may occupy the folder that the snapshot needs.
-	err := d.host.withLog(func(s *logStore) error { return s.large().removeUnusedStates(replicaKey{d.id, d.replica}) })
+	err := d.host.withLog(func(s *logStore) error {
+		return d.host.unlessListing(func() error { return s.large().removeUnusedStates(replicaKey{d.id, d.replica}) })
+	})
 	if errors.Is(err, ErrClosed) {
 		return err
 	}
