@@ -80,7 +80,10 @@ func (d *dropping) step(ctx context.Context) (missing string, err error) {
 	case first <= d.cut && d.neededByOthers():
 		return "another replica is still catching up from them", nil
 	case snapshot.Index < d.cut:
-		return fmt.Sprintf("the state has not been synced beyond entry %d", d.cut), d.syncState(ctx, requests)
+		if err := d.syncState(ctx, requests); err != nil {
+			return "", err
+		}
+		return fmt.Sprintf("the state has not been synced beyond entry %d", d.cut), nil
 	case first <= d.cut:
 		requests.compactTo(d.cut)
 		return "Raft still uses them", nil

@@ -50,6 +50,9 @@ func (e *NotScrubbedError) Unwrap() error { return e.Reason }
 // A file of large entries stays while it has an entry that is still needed. After an ordinary compaction
 // it may have dropped ones too, but never one up to the index of a DropThrough.
 //
+// Tables are judged by where each replica's log begins. So if a replica starts after Disinherit, the deleted
+// entries from its new first index on may stay. A Scrub after a DropThrough removes those up to that call's index.
+//
 // If files can't be cleaned now, for example while a state arrives, the error is a *NotScrubbedError.
 func (h *Host) Scrub(ctx context.Context) error {
 	if err := h.scrub(ctx); err != nil {

@@ -200,32 +200,37 @@ func (r rewriting) findDropped(ctx context.Context, tables []string) (left []str
 	return left, dropped, nil
 }
 
-// compact rewrites the tables with dropped entries. The store would skip or only move a table that no
-// newer one overlaps. So a key is deleted in each, which is longer than that of any entry.
+// compact rewrites the tables with dropped entries.
 func (r rewriting) compact(ctx context.Context, dropped map[replicaKey]droppedEntries) error {
 	if len(dropped) == 0 {
 		return nil
 	}
-	err := r.use(ctx, func() (err error) {
-		batch := r.db.NewBatch()
-		for key, entries := range dropped {
-			for _, first := range entries.firsts {
-				err = errors.Join(err, batch.Delete(append(entryKey(key, first), 0), nil))
-			}
-		}
-		if err == nil {
-			err = batch.Commit(pebble.Sync)
-		}
-		return errors.Join(err, batch.Close())
-	})
-	if err == nil {
-		err = r.flush(ctx)
+	if err := r.use(ctx, func() error { return r.overlap(dropped) }); err != nil {
+		return err
+	}
+	if err := r.flush(ctx); err != nil {
+		return err
 	}
 	for key, entries := range dropped {
+		err := r.use(ctx, func() error { return r.db.Compact(entryKey(key, 0), entryKey(key, entries.end), false) })
 		if err != nil {
-			break
+			return err
 		}
-		err = r.use(ctx, func() error { return r.db.Compact(entryKey(key, 0), entryKey(key, entries.end), false) })
 	}
-	return err
+	return nil
+}
+
+// overlap deletes a key in each table with dropped entries, because the store would skip or only move a
+// table that no newer one overlaps. The key is longer than that of any entry. The caller keeps the store open.
+func (r rewriting) overlap(dropped map[replicaKey]droppedEntries) (err error) {
+	batch := r.db.NewBatch()
+	defer func() { err = errors.Join(err, batch.Close()) }()
+	for key, entries := range dropped {
+		for _, first := range entries.firsts {
+			if err := batch.Delete(append(entryKey(key, first), 0), nil); err != nil {
+				return err
+			}
+		}
+	}
+	return batch.Commit(pebble.Sync)
 }
