@@ -251,11 +251,24 @@ func ProblemOf(err error) *api.Problem {
 			return p
 		}
 	}
-	p.Code = "internal"
-	if ReplicaClosed(err) {
+	switch {
+	case outlastedRewrite(err):
+		p.Code = "unavailable"
+	case ReplicaClosed(err):
 		p.Code = "starting"
+	default:
+		p.Code = "internal"
 	}
 	return p
+}
+
+// outlastedRewrite reports whether an erasure has ended a long read. The replica goes on serving.
+func outlastedRewrite(err error) bool {
+	_, rewritten := errors.AsType[interface {
+		error
+		Rewritten()
+	}](err)
+	return rewritten
 }
 
 // ReplicaClosed reports whether an error says that the local replica serves nobody: it is starting,

@@ -50,7 +50,7 @@ func (p *pastView) Replaced(t *schema.Table) (keyspace.Reader, error) {
 			return nil, err
 		}
 		if err := p.collect(t); err != nil {
-			return nil, err
+			return nil, p.layers.explain(err)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (p *pastView) collect(t *schema.Table) error {
 		if err := b.Commit(); err != nil {
 			return err
 		}
-		table.reader = layerReader{temp, l.prefix}
+		table.reader = layerReader{p.layers, temp, l.prefix}
 	}
 	table.reached = reached
 	l.tables[t.ID] = table
@@ -98,23 +98,27 @@ func (p *pastView) collect(t *schema.Table) error {
 
 // layerReader reads the keys of one layer.
 type layerReader struct {
+	layers *layers
 	temp   *store.Temporary
 	prefix []byte
 }
 
 func (r layerReader) Get(key, dst []byte) ([]byte, bool, error) {
-	return r.temp.Get(slices.Concat(r.prefix, key), dst)
+	value, ok, err := r.temp.Get(slices.Concat(r.prefix, key), dst)
+	return value, ok, r.layers.explain(err)
 }
 
 func (r layerReader) NewIter(lower, upper []byte) keyspace.Iterator {
-	return &layerIter{r.temp.NewIter(slices.Concat(r.prefix, lower), slices.Concat(r.prefix, upper)), r.prefix}
+	return &layerIter{r.temp.NewIter(slices.Concat(r.prefix, lower), slices.Concat(r.prefix, upper)), r.layers, r.prefix}
 }
 
 type layerIter struct {
 	*store.Iter
+	layers *layers
 	prefix []byte
 }
 
+func (i *layerIter) Err() error             { return i.layers.explain(i.Iter.Err()) }
 func (i *layerIter) Key() []byte            { return i.Iter.Key()[len(i.prefix):] }
 func (i *layerIter) SeekGE(key []byte) bool { return i.Iter.SeekGE(slices.Concat(i.prefix, key)) }
 func (i *layerIter) SeekLT(key []byte) bool { return i.Iter.SeekLT(slices.Concat(i.prefix, key)) }

@@ -49,6 +49,8 @@ type layerTable struct {
 // deleted rows into the new ones.
 type layers struct {
 	snapshots atomic.Int64 // open ones that use these layers
+	pinned    atomic.Int64 // those of them that serve exports
+	rewritten atomic.Bool  // a Rewrite no longer waits for them
 
 	mu     sync.Mutex
 	list   []*layer // the least recently used one first
@@ -57,6 +59,28 @@ type layers struct {
 	temp   *store.Temporary // nil until a layer has a row
 	idle   *time.Timer
 	closed bool
+}
+
+// readers tells a Rewrite how long to wait before it closes the layers.
+func (ls *layers) readers() store.Readers {
+	switch {
+	case ls.pinned.Load() > 0:
+		return store.LongReaders
+	case ls.snapshots.Load() > 0:
+		return store.ShortReaders
+	}
+	return store.NoReaders
+}
+
+// explain gives the true reason if a read has failed because a Rewrite has closed the layers.
+func (ls *layers) explain(err error) error {
+	if err == nil || !ls.rewritten.Load() {
+		return err
+	}
+	if errors.Is(err, ErrClosed) || errors.Is(err, store.ErrClosed) {
+		return store.ErrRewritten
+	}
+	return err
 }
 
 // acquire returns the layer of a revision, which must be released.

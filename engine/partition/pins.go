@@ -46,7 +46,7 @@ func (p *Partition) PinnedView(revision uint64, poll func() error) (*View, error
 			return nil, err
 		}
 	}
-	p.pins.keep(v, generation)
+	p.pins.keep(v, generation, p.views.presentLayers())
 	return v, nil
 }
 
@@ -62,10 +62,11 @@ func (ps *pins) restore(v *View, revision uint64) {
 }
 
 // keep pins the view's revision.
-func (ps *pins) keep(v *View, generation uint64) {
+func (ps *pins) keep(v *View, generation uint64, present *layers) {
+	v.shared.notePinned()
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if generation != ps.generation {
+	if generation != ps.generation || v.shared.layers.rewritten.Load() {
 		return
 	}
 	if ps.byRevision == nil {
@@ -76,6 +77,12 @@ func (ps *pins) keep(v *View, generation uint64) {
 		v.shared.users.Add(1)
 		v.pin = &pin{revision: revision, shared: v.shared}
 		ps.byRevision[revision] = v.pin
+	}
+	if v.shared.layers == present && v.pin.shared.layers != present {
+		// An export that begins after a Rewrite's switch must not depend on the old contents.
+		v.shared.users.Add(1)
+		v.pin.shared.release()
+		v.pin.shared = v.shared
 	}
 	v.pin.users++
 	ps.stopExpiry(v.pin)
@@ -112,6 +119,26 @@ func (ps *pins) drop(p *pin) {
 	ps.stopExpiry(p)
 	delete(ps.byRevision, p.revision)
 	p.shared.release()
+}
+
+// dropIdle drops the pins that no view uses.
+func (ps *pins) dropIdle() {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	for len(ps.idle) > 0 {
+		ps.drop(ps.idle[0])
+	}
+}
+
+// dropRewritten drops the pins for which a Rewrite no longer waits.
+func (ps *pins) dropRewritten() {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	for _, p := range ps.byRevision {
+		if p.shared.layers.rewritten.Load() {
+			ps.drop(p)
+		}
+	}
 }
 
 // dropAll is called when the store is closed or replaced.

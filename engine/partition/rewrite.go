@@ -11,8 +11,10 @@ import (
 // returns nil, the store's folder has nothing that was deleted or overwritten before the call, and no view,
 // pin or cached row is that old. Freed memory is not overwritten.
 //
-// Views from before the switch get a minute to end. Frozen states, snapshots for other replicas and content
-// digests get an hour. Rewrite waits for them, and afterwards they fail with store.ErrReplaced.
+// Views from before the switch get a minute to end. Pinned views, frozen states, snapshots for other replicas
+// and content digests get an hour. Rewrite waits for them, and afterwards they fail with store.ErrRewritten.
+// Pins that are idle at the switch go at once. The others expire as usual, so that an export can go on with
+// its next table.
 //
 // Close and RecoverFromSnapshot cancel it. After an error it can be repeated: see store.Store.Rewrite.
 // progress may be nil, and must not block.
@@ -41,10 +43,12 @@ func (p *Partition) rewrite(stop <-chan struct{}, progress func(doneBytes, allBy
 		Switched: func() {
 			dropErr = p.dropRows()
 			earlier = p.views.renew()
-			p.pins.dropAll() // after the views, or one of those could be pinned again
+			p.pins.dropIdle()
 		},
-		InUse: func() bool { return earlier.snapshots.Load() > 0 },
+		InUse: func() store.Readers { return earlier.readers() },
 		Release: func() {
+			earlier.rewritten.Store(true)
+			p.pins.dropRewritten()
 			earlier.close()
 			if !p.open.Load() { // Close may have missed the new layers
 				p.views.presentLayers().close()

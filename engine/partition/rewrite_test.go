@@ -15,7 +15,9 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/program"
 	"lockstep/engine/store"
+	"lockstep/engine/value"
 )
 
 // With several cores, commits run in the background. The history also has schema changes.
@@ -190,6 +192,87 @@ func TestOnlyAServingCopyIsRewritten(t *testing.T) {
 		l.Outvote(1)
 		if err := l.Rewrite(nil, nil); !errors.Is(err, ErrDiverged) {
 			t.Errorf("the error of a diverged copy is %v", err)
+		}
+	})
+}
+
+// An export opens a view for each table, and the feed may no longer reach its revision.
+func TestAnExportGoesOnAcrossARewrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTimeline(t, engine.FormatHistory)
+		l.setSchema(counterSchema)
+		l.setCounters(5)
+		revision, want := l.Position().Revision, l.describe(l.view())
+		table, err := l.PinnedView(0, keepGoing)
+		l.check(err)
+		for range 40 {
+			for range 120 {
+				l.tick()
+			}
+			l.setCounters(9)
+		}
+		if _, compacted := errors.AsType[*engine.CompactedError](l.refusal(revision)); !compacted {
+			t.Fatal("the feed still has the revision")
+		}
+		done := l.beginRewrite()
+		for range 3 {
+			<-time.After(15 * time.Minute)
+			if got := l.describe(table); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+			<-time.After(pinIdleTime / 2)
+			table, err = l.PinnedView(revision, keepGoing)
+			l.check(err)
+		}
+		table.Close()
+		ended := time.Now()
+		l.check(<-done)
+		if took := time.Since(ended); took > 2*pinIdleTime || len(l.pins.byRevision) != 0 {
+			t.Errorf("it waited %v after the export, and left %d pins", took, len(l.pins.byRevision))
+		}
+	})
+}
+
+func TestAnExportThatOutlastsARewriteIsToldWhy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, earlier := newCounters(t)
+		v, err := l.PinnedView(earlier, keepGoing)
+		l.check(err)
+		defer v.Close()
+		counters := v.Compiled().Table("counters")
+		scan := func() error { return v.Scan(counters, &program.Span{}, func(value.Value) bool { return true }) }
+		l.check(scan())
+		began := time.Now()
+		l.check(l.Rewrite(nil, nil))
+		if took := time.Since(began); took < time.Hour || took > 62*time.Minute {
+			t.Errorf("it waited %v", took)
+		}
+		_, getErr := v.Get(counters, []value.Value{value.OfInt(1)})
+		for _, err := range []error{scan(), getErr} {
+			if err == nil || !strings.Contains(err.Error(), "rewritten") {
+				t.Errorf("the error is %v", err)
+			}
+		}
+		if len(l.folders()) != 1 || len(l.pins.byRevision) != 0 {
+			t.Errorf("left are %v and %d pins", l.folders(), len(l.pins.byRevision))
+		}
+	})
+}
+
+func TestALaterExportOfTheSameRevisionDoesNotDelayARewrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newCounters(t)
+		first, err := l.PinnedView(0, keepGoing)
+		l.check(err)
+		done := l.beginRewrite()
+		later, err := l.PinnedView(0, keepGoing)
+		l.check(err)
+		defer later.Close()
+		first.Close()
+		began := time.Now()
+		l.check(<-done)
+		if took := time.Since(began); took > time.Second || len(l.pins.byRevision) != 1 {
+			t.Errorf("it waited %v, and left %d pins", took, len(l.pins.byRevision))
 		}
 	})
 }

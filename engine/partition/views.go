@@ -26,12 +26,23 @@ type sharedView struct {
 	rows   cachedRows
 	layers *layers
 	users  atomic.Int64 // number of views, plus one while it is the current one
+	pinned atomic.Bool  // a pinned view has used it
+}
+
+// notePinned makes a Rewrite wait longer for the snapshot. The caller is one of its users.
+func (m *sharedView) notePinned() {
+	if !m.pinned.Swap(true) {
+		m.layers.pinned.Add(1)
+	}
 }
 
 func (m *sharedView) release() {
 	if m.users.Add(-1) == 0 {
 		_ = m.snap.Close()
 		m.layers.snapshots.Add(-1)
+		if m.pinned.Load() {
+			m.layers.pinned.Add(-1)
+		}
 	}
 }
 

@@ -28,6 +28,9 @@ type contents struct {
 	drained chan struct{} // signalled when the last user leaves after closing
 	reason  error         // why it was closed; set before users becomes negative
 
+	// background counts purge and sink. They are no users, because a rewrite must not wait for them.
+	background sync.WaitGroup
+
 	mu       sync.Mutex
 	children map[child]struct{} // open snapshots and iterators
 
@@ -78,18 +81,20 @@ func (c *contents) disown(ch child) {
 	c.mu.Unlock()
 }
 
-// readers reports whether anything still uses contents that are no longer current, and whether a
-// StreamSnapshot does.
-func (c *contents) readers() (some, streams bool) {
+// readers reports what still uses contents that are no longer current.
+func (c *contents) readers() Readers {
 	running := c.users.Load() > 0 // first, because a running operation may add a child
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ch := range c.children {
 		if snap, ok := ch.(*Snapshot); ok && snap.stream {
-			return true, true
+			return LongReaders
 		}
 	}
-	return running || len(c.children) > 0, false
+	if running || len(c.children) > 0 {
+		return ShortReaders
+	}
+	return NoReaders
 }
 
 // close rejects new users with reason, waits for running operations, and closes all
@@ -100,6 +105,7 @@ func (c *contents) close(reason error) error {
 	if c.users.Add(-closedBias) != -closedBias {
 		<-c.drained
 	}
+	c.background.Wait() // closing has cancelled it
 	c.mu.Lock()
 	open := make([]child, 0, len(c.children))
 	for ch := range c.children {

@@ -38,7 +38,9 @@
 //     prefix never gets shorter. Open batches follow to the new contents.
 //  5. It waits a limited time for the readers of the old contents, and removes those.
 //
-// Before step 4 moves the pointer, a failure concerns only the rewrite.
+// Before step 4 moves the pointer, a failure of the new contents concerns only the rewrite. One of the
+// old contents stops the store as at any other time. The copy reads all their keys, so it may find
+// damage that no other read has met.
 //
 // # Failures
 //

@@ -17,7 +17,8 @@ func (e ClosedError) Error() string { return string(e) }
 // Closed marks the type.
 func (ClosedError) Closed() {}
 
-// rewrittenError is the ErrReplaced of a read that has outlasted a Rewrite.
+// rewrittenError is the type of ErrRewritten. Packages that don't link Pebble recognize it by its
+// method Rewritten.
 type rewrittenError struct{}
 
 func (rewrittenError) Error() string {
@@ -26,13 +27,19 @@ func (rewrittenError) Error() string {
 
 func (rewrittenError) Unwrap() error { return ErrReplaced }
 
+// Rewritten marks the type.
+func (rewrittenError) Rewritten() {}
+
 var (
 	// ErrClosed: the store was closed; nothing can be read or written any more.
 	ErrClosed error = ClosedError("store is closed")
 
 	// ErrReplaced: a recovery has replaced the contents of a snapshot, iterator or batch, or a
 	// Rewrite those of a snapshot or iterator. Create a new one. It is also an ErrClosed.
-	ErrReplaced = fmt.Errorf("%w: contents were replaced by a received snapshot", ErrClosed)
+	ErrReplaced = fmt.Errorf("%w: contents were replaced by a received snapshot or a rewrite", ErrClosed)
+
+	// ErrRewritten: a read has outlasted a Rewrite. Begin it again. It is also an ErrReplaced.
+	ErrRewritten error = rewrittenError{}
 
 	// ErrBusy: a Rewrite has met a recovery or another Rewrite, or could not catch up with the
 	// commits. Repeat it later.

@@ -13,10 +13,22 @@ const (
 	// readGrace is how long snapshots and iterators of the old contents go on working after a rewrite.
 	// Ordinary reads end much sooner.
 	readGrace = time.Minute
-	// streamGrace replaces it while a StreamSnapshot is open. Repeating a backup or a transfer costs much.
+	// streamGrace replaces it while there are LongReaders. Repeating a backup, an export or a transfer costs much.
 	streamGrace = time.Hour
 	// gracePollInterval is how often a rewrite looks whether the readers have left.
 	gracePollInterval = 20 * time.Millisecond
+)
+
+// Readers says who still needs the old contents of a Rewrite. A higher value makes it wait longer.
+type Readers int
+
+const (
+	// NoReaders lets it go on at once.
+	NoReaders Readers = iota
+	// ShortReaders get a minute.
+	ShortReaders
+	// LongReaders get an hour. A StreamSnapshot is one.
+	LongReaders
 )
 
 // RewriteOptions connects a Rewrite with its caller. All fields are optional. The functions are called
@@ -29,8 +41,8 @@ type RewriteOptions struct {
 	// Switched is called once the new contents are in use. The caller should give up the snapshots that it
 	// keeps for later. The old contents stay open at least until it returns.
 	Switched func()
-	// InUse reports whether readers still need what Release would close.
-	InUse func() bool
+	// InUse reports which readers still need what Release would close.
+	InUse func() Readers
 	// Release follows Switched when the readers have left, or their time is over. It must close the
 	// temporary stores that may have deleted data.
 	Release func()
@@ -41,10 +53,11 @@ type RewriteOptions struct {
 // temporary stores. Commits wait only for one small flush and the move of the pointer.
 //
 // Open batches stay usable. Earlier snapshots and iterators work for another minute, or up to an hour while
-// there is a StreamSnapshot, and Rewrite waits for them. After that, or if it is cancelled meanwhile, they
-// fail with ErrReplaced.
+// there are LongReaders, and Rewrite waits for them. After that, or if it is cancelled meanwhile, they
+// fail with ErrRewritten.
 //
-// After an error the store is still usable, unless moving the pointer has failed. Errors are ErrBusy,
+// After an error, Err tells whether the store is still usable. It is not if moving the pointer has failed, or
+// if the old contents have: a damaged block of those is fatal, as for any read. Errors are ErrBusy,
 // ErrStopped, ErrClosed, ErrDiskFull, ErrIO and ErrCorrupt. The disk needs space for both contents, and for
 // the commits in between.
 func (s *Store) Rewrite(opt RewriteOptions) error {
@@ -122,8 +135,8 @@ type rewrite struct {
 	rec        *recovery
 	backlog    *backlog
 
-	rested    time.Time // when the last pause ended
-	committed int64     // bytes that were added to the backlog by then
+	rested     time.Time // when the last pause ended
+	addedBytes int64     // all that was added to the backlog by then
 
 	doneBytes, allBytes int64
 }
@@ -215,7 +228,7 @@ func (r *rewrite) retire() error {
 	if r.opt.Release != nil {
 		r.opt.Release()
 	}
-	if err := r.old.close(rewrittenError{}); err != nil {
+	if err := r.old.close(ErrRewritten); err != nil {
 		r.s.opt.Log.Warn("closing replaced contents", "dir", r.old.dir, "error", err.Error())
 	}
 	if err := r.s.Err(); err != nil {
@@ -227,23 +240,33 @@ func (r *rewrite) retire() error {
 	return errors.Join(cancelled, r.s.removeUnused())
 }
 
+// readers asks the caller first, because only it knows that a plain snapshot serves a long read. If that
+// read ends in between, its snapshot must not pass for a short one that is overdue.
+func (r *rewrite) readers() Readers {
+	callers := NoReaders
+	if r.opt.InUse != nil {
+		callers = r.opt.InUse()
+	}
+	return max(callers, r.old.readers())
+}
+
 func (r *rewrite) waitForReaders() error {
 	began := time.Now()
 	logged := false
 	for {
-		some, streams := r.old.readers()
-		if !some && (r.opt.InUse == nil || !r.opt.InUse()) {
+		readers := r.readers()
+		if readers == NoReaders {
 			return nil
 		}
 		waited := time.Since(began)
 		switch {
 		case waited < readGrace:
-		case !streams || waited >= streamGrace:
+		case readers == ShortReaders || waited >= streamGrace:
 			r.s.opt.Log.Warn("a rewrite ends reads that began before it", "dir", r.s.opt.Dir, "waited", waited)
 			return nil
 		case !logged:
 			logged = true
-			r.s.opt.Log.Info("a rewrite waits for a backup, transfer or comparison", "dir", r.s.opt.Dir, "at_most", streamGrace)
+			r.s.opt.Log.Info("a rewrite waits for a backup, export, transfer or comparison", "dir", r.s.opt.Dir, "at_most", streamGrace)
 		}
 		// A long wait needs no quick reaction.
 		if err := r.sleep(max(gracePollInterval, waited/100)); err != nil {

@@ -148,9 +148,11 @@ func (r *rewrite) mayGoOn() error {
 // pause leaves the processor to clients, in proportion to the work since the last pause.
 func (r *rewrite) pause() error {
 	pauses := time.Duration(quietPauses)
-	if added, _, _ := r.backlog.size(); added > r.committed {
-		pauses, r.committed = busyPauses, added
+	added, _, _ := r.backlog.size()
+	if added > r.addedBytes {
+		pauses = busyPauses
 	}
+	r.addedBytes = added
 	if err := r.sleep(min(time.Since(r.rested)*pauses, maxPause)); err != nil {
 		return err
 	}
@@ -162,10 +164,16 @@ func (r *rewrite) pause() error {
 // the first round pauses, because the others must be faster than the clients.
 func (r *rewrite) catchUp() error {
 	pace := r.pause
+	prepare := func() error {
+		if err := pace(); err != nil {
+			return err
+		}
+		return r.makeRoom()
+	}
 	allowed := int64(firstRestBytes)
 	_, before, _ := r.backlog.size()
 	for setbacks := 0; setbacks < maxSetbacks; {
-		if err := r.replay(func() error { return cmp.Or(pace(), r.makeRoom()) }); err != nil {
+		if err := r.replay(prepare); err != nil {
 			return err
 		}
 		_, rest, err := r.backlog.size()
@@ -175,7 +183,9 @@ func (r *rewrite) catchUp() error {
 		if rest > before-before/10 {
 			setbacks++
 		}
-		pace, before, allowed = r.mayGoOn, rest, min(2*allowed, maxRestBytes)
+		pace = r.mayGoOn
+		before = rest
+		allowed = min(2*allowed, maxRestBytes)
 	}
 	return fmt.Errorf("%w: commits arrive faster than the rewrite can repeat them, and it is %d MiB behind: try again under less load", ErrBusy, before>>20)
 }

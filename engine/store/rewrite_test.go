@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -429,4 +430,29 @@ func TestProgressRisesToItsEnd(t *testing.T) {
 	if len(slices.Compact(slices.Clone(done))) < 4 || !slices.IsSorted(done) || slices.Index(done, all) != len(done)-1 {
 		t.Errorf("the progress was %v of %d", done, all)
 	}
+}
+
+// The work stands for a purge or a sink, which end only when their compaction does, or when they are cancelled.
+func TestARewriteDoesNotWaitForCompactionsOfTheOldContents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := filled(t, vfs.NewMem(), "old", 10)
+		defer s.Close()
+		old := s.cur.Load()
+		var running <-chan struct{}
+		old.write.mu.Lock()
+		old.inBackground(&running, func(ctx context.Context) error {
+			<-ctx.Done()
+			_, err := old.db.SSTables() // it panics if the database was closed too early
+			return err
+		})
+		old.write.mu.Unlock()
+		began := time.Now()
+		check(t, s.Rewrite(RewriteOptions{}))
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("it waited %v without readers", took)
+		}
+		if !isDone(running) {
+			t.Error("the work has outlasted its contents")
+		}
+	})
 }

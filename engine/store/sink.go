@@ -39,6 +39,7 @@ func (c *contents) inBackground(running *<-chan struct{}, work func(context.Cont
 	if !isDone(*running) || !c.enter() {
 		return
 	}
+	defer c.leave() // so close can't miss the work
 	done := make(chan struct{})
 	*running = done
 	ctx, cancel := context.WithCancel(context.Background())
@@ -46,13 +47,12 @@ func (c *contents) inBackground(running *<-chan struct{}, work func(context.Cont
 		defer cancel()
 		_ = c.wait(done) // a failure or Close cancels the work
 	}()
-	go func() {
+	c.background.Go(func() {
 		defer close(done)
-		defer c.leave()
 		if err := work(ctx); err != nil && ctx.Err() == nil {
 			backgroundError(c.fail, err)
 		}
-	}()
+	})
 }
 
 // sink moves the tables of append-only keys out of level 0. They overlap nothing, so Pebble
