@@ -89,3 +89,23 @@ func TestASweepDoesNotBringBackTheRowsOfAPurgedTable(t *testing.T) {
 		t.Error("rows are left")
 	}
 }
+
+func TestASweepSparesTheColumnsOfARunningChange(t *testing.T) {
+	c := beforeTheSweep(t)
+	c.propose(strings.Replace(c.document, "code: {", `whole: {type: string, from: "old.name + old.id"}, code: {`, 1))
+	c.advanceChange(2)
+	running := c.machine.Change()
+	c.wantOneState(
+		c.together(erase.Step()),
+		c.together(c.typed("%s", stepsOf(`{"update": {"table": "patients", "key": ["'b'"], "set": {"name": "'new'"}}}`))),
+	)
+	if left := c.found(); left != nil || c.machine.Change().Rows != running.Rows {
+		t.Errorf("these are left: %q, and the change is %+v", left, c.machine.Change())
+	}
+	for c.machine.Change() != nil {
+		c.advanceChange(0)
+	}
+	for _, want := range []string{"whole:olda", "whole:newb", "whole:oldc"} {
+		c.wantIn(fmt.Sprint(c.scan("patients")), want)
+	}
+}
