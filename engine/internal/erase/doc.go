@@ -25,5 +25,6 @@
 //
 // # What it never does
 //
-// It ends no retention early, and deletes nothing that a client can still read or use.
+// It ends no retention early, and deletes nothing that a client can still read or use. A finished run keeps
+// a digest of its params, so whoever has the disk can still test a guess of them.
 package erase
