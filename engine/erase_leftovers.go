@@ -177,14 +177,20 @@ func (l *leftovers) findScheduledRuns() error {
 	return timers.Err()
 }
 
-// CoordinatingGroups returns the groups that have coordinated this group's parts, which may include itself. Their records
-// have the params and results of those parts. The state knows them only as long as it keeps outcomes, so ask before an
-// erasure is ready. complete is false if there were too many parts to read. The error may be ErrStopped.
+// CoordinatingGroups returns the groups that have coordinated this group's parts or have had parts in the same transactions,
+// which may include itself. Their records and manifests have the params and results of all those parts.
+// The state knows them only as long as it keeps outcomes, so ask before an erasure is ready. It doesn't know those of aborts.
+// complete is false if there were too many parts to read. The error may be ErrStopped.
 func (v *View) CoordinatingGroups(stop <-chan struct{}) (names []string, complete bool, err error) {
 	found := map[string]bool{}
 	note := func(encoded []byte) {
-		if r, err := coordinator.Decode(encoded); err == nil { // an abort has no manifest
-			found[r.Coordinator.Name] = true
+		r, err := coordinator.Decode(encoded)
+		if err != nil { // an abort has no manifest
+			return
+		}
+		found[r.Coordinator.Name] = true
+		for _, part := range r.Parts {
+			found[part.Group.Name] = true
 		}
 	}
 	prepared, err := v.Prepared()

@@ -113,6 +113,21 @@ func TestAnErasureWaitsForWorkThatIsUnderWay(t *testing.T) {
 	}
 }
 
+// Each group that commits a part keeps the manifest, and that has the params and results of all parts.
+func TestAnErasureNamesEveryGroupThatHasTheManifest(t *testing.T) {
+	c := newClinic(t)
+	attempt, _ := c.hold("root", stepsOf(`{"upsert": {"table": "old", "row": {"id": "'a'"}}}`))
+	manifest := coordinator.Record{ID: entry.ID{Key: attempt}, Attempt: attempt, Coordinator: coordinator.Group{Name: "clinic"}, Parts: []coordinator.Part{
+		{Group: coordinator.Group{Name: "clinic"}},
+		{Group: coordinator.Group{Name: "billing"}, Result: []byte(c.plant("result of another group"))},
+	}}
+	c.must(c.run("", participant.Decide{Attempt: attempt, Commit: true, Manifest: manifest.Encode()}.Operation()))
+	c.wantAllFound()
+	if names, complete, err := c.view().CoordinatingGroups(nil); fmt.Sprint(names, complete, err) != "[billing clinic] true <nil>" {
+		t.Errorf("the groups are %v, %t, %v", names, complete, err)
+	}
+}
+
 func TestAPreparedPartDoesNotBringBackADeadColumn(t *testing.T) {
 	c := newClinic(t)
 	c.keepIDsFor(10 * eraseMinute)

@@ -51,5 +51,5 @@ const (
 	RemainsInMirror    = "mirror"
 	RemainsSetAside    = "set-aside data"
 	RemainsOnNode      = "absent node"
-	RemainsCoordinated = "coordinating group"
+	RemainsCoordinated = "group with shared transactions"
 )

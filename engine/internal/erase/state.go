@@ -28,7 +28,8 @@ type Erasure struct {
 	ReadyMillis            int64
 	DoneRevision           uint64 // all nodes have confirmed
 	DoneMillis             int64
-	// Coordinators has the names of View.CoordinatingGroups at the mark, with spaces between them. The state forgets those before it is ready.
+	// Coordinators has the names of View.CoordinatingGroups just before the mark, with spaces between them.
+	// The state forgets those before the erasure is ready.
 	Coordinators string
 }
 
