@@ -54,7 +54,7 @@ type Restoration struct {
 	// Continues means that the group stays the same, as in a recovery, because all others are restored
 	// with it. Otherwise it becomes a fork.
 	Continues bool
-	// GuardRewrite may wrap the reader of the state while Home.NoHistory has it written anew, which takes
+	// GuardRewrite may wrap the reader of the state while Home.NoHistory or an erasure has it written anew, which takes
 	// as much disk space again. An error of that reader ends the restore. It may be nil.
 	GuardRewrite func(io.Reader) io.Reader
 }
@@ -272,10 +272,15 @@ func (r *run) newIncarnation() (_ *Restored, err error) {
 func (r *run) moveHome() error {
 	home := r.into.Home
 	home.Fork = !r.into.Continues
+	// The files of the initial state still have what a later erasure has removed from the group's own.
+	hasErased, err := r.recorded.hasErasedAfter(r.report.From.Revision)
+	if err != nil {
+		return err
+	}
 	if err := r.recorded.MoveTo(home); err != nil {
 		return err
 	}
-	if home.Fork && home.NoHistory {
+	if hasErased || home.Fork && home.NoHistory {
 		return r.recorded.rewrite(r.into.GuardRewrite, r.stop)
 	}
 	return nil

@@ -19,6 +19,17 @@ func (c *replica) history() (engine.History, error) {
 	return v.History(math.MaxUint64)
 }
 
+// hasErasedAfter reports whether an erasure has become ready after a revision.
+func (c *replica) hasErasedAfter(revision uint64) (bool, error) {
+	v, err := c.View()
+	if err != nil {
+		return false, err
+	}
+	defer v.Close()
+	all, err := v.Erasures()
+	return all.Ready.ReadyRevision > revision, err
+}
+
 // rewrite copies the state into new files, which replace those of the store. Otherwise these would
 // keep the deleted keys and values. guard may wrap the reader of the state.
 func (c *replica) rewrite(guard func(io.Reader) io.Reader, stop <-chan struct{}) error {
