@@ -46,6 +46,12 @@ func (d *drop) leftMillis(now int64, r *dedup.Retention) int64 {
 	return dropMillis - min(now-d.millis, r.Age(d.clock))
 }
 
+// hasExpired reports whether the group ends the drop by itself. Ticks don't count for that, because the
+// primary spares the drops of a quiet group in its first hour, and while timers are paused.
+func (d *drop) hasExpired(now int64, r *dedup.Retention) bool {
+	return min(now-d.millis, r.Clock()-r.Ticked()-d.clock) >= dropMillis
+}
+
 func (d *drop) indexes() (ids []uint32) {
 	for _, x := range d.Table.Indexes {
 		ids = append(ids, x.ID)
@@ -96,7 +102,7 @@ func (m *Machine) expireDrops() {
 	list, bytes := m.drops.list, m.drops.bytes
 	for ; len(list) > 0; list = list[1:] {
 		d := list[0]
-		if len(list) <= maxDrops && bytes <= maxDropBytes && d.leftMillis(m.nowMillis, &m.retention) > 0 {
+		if len(list) <= maxDrops && bytes <= maxDropBytes && !d.hasExpired(m.nowMillis, &m.retention) {
 			break
 		}
 		bytes -= d.bytes

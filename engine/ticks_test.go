@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/feed"
 	"lockstep/engine/program"
+	"lockstep/engine/timer"
 	"lockstep/engine/topic"
 )
 
@@ -177,5 +178,18 @@ func TestOlderFormatsHaveNoTicks(t *testing.T) {
 	g.log(entry.Encode(&entry.Tick{Origin: g.origin(), ClockMillis: before.ClockMillis, Millis: 60_000}))
 	if after := g.machine.Position(); before.TickWaitMillis != 0 || after.ClockMillis != before.ClockMillis {
 		t.Errorf("%+v becomes %+v", before, after)
+	}
+}
+
+// schemas.md: dropped data doesn't expire in a primary's first hour, or while timers are paused. Only the primary knows of the former.
+func TestTicksLeaveTheEndOfADropToThePrimary(t *testing.T) {
+	const day = 24 * 3_600_000
+	g := &quietGroup{lab: newLab(t, engine.FormatTenants, "tables: {notes: {key: [id], columns: {id: {type: string}, text: {type: string}}}}")}
+	g.mustChange("tables: {notes: {key: [id], columns: {id: {type: string}}}}")
+	g.must(g.run("root", timer.Pause("")))
+	g.pass(2 * day)
+	g.must(g.run("root", timer.Tick()))
+	if drops := orFail(g.view().Drops()); len(drops) != 1 || drops[0].AgeMillis < day {
+		t.Errorf("after two quiet days, the drops are %+v", drops)
 	}
 }
