@@ -215,3 +215,23 @@ func TestTypedExpressionsKnowTheirTypesInAdvance(t *testing.T) {
 		rows.Close()
 	}
 }
+
+// Without its zero, the smaller uint would sort last.
+func TestAColumnKeepsItsLeadingZeroWhileItsQueryNeedsIt(t *testing.T) {
+	const smaller, larger = "9223372036854775808", "10000000000000000000"
+	g := groupOfEveryType(t)
+	g.write("execute", "update t set big = '"+larger+"' where id = 2")
+	for _, c := range [][2]string{
+		{"select (select coalesce(big, note) from t order by 1 desc) || ''", larger},
+		{"select (select coalesce(big, note) as x from t order by x desc) || ''", larger},
+		{"select (select coalesce(big, note) as x from t order by +x desc) || ''", larger},
+		{"select (select * from (select coalesce(big, note) as x from t) order by x desc) || ''", larger},
+		{"select (select big from t union select note from t where note is null order by big desc) || ''", larger},
+		{"with c as (select coalesce(big, '') as x from t where flag), d as (select x from c) select (select * from d) || '' from d where x = x", smaller},
+		{"insert into t (note, id) select coalesce(big, note), 3 from t order by 1 desc limit 1 returning note", larger},
+	} {
+		if got := g.write("execute", c[0]); !strings.Contains(got, `[["`+c[1]+`"]]`) {
+			t.Errorf("%s gives %s, want %s", c[0], got, c[1])
+		}
+	}
+}

@@ -49,6 +49,7 @@ type definition struct {
 	stored   bool // it is a table's column and no JSON, so it is never converted
 	wrapped  bool
 	reused   bool // its SELECT also uses it by its alias
+	shared   bool // ORDER BY or a * uses it too, so an edit of the node would change more than the result
 }
 
 func (a *analysis) lookUp(in *scope, table, column string) output {
@@ -110,6 +111,7 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 		a.distinct(columns)
 		a.matchOutside(s, columns)
 	}
+	markSorted(s, columns)
 	sorted := a.sortOutside(s, columns, branches)
 	if removesDuplicates(s) && (!sorted || len(s.Ops) > 0 && s.Ops[len(s.Ops)-1].All) {
 		a.needOnlyDecimals(columns...)
@@ -133,6 +135,38 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 		}
 	}
 	return columns
+}
+
+// markSorted notes which columns ORDER BY may name. In a union, that is any of them.
+func markSorted(s *ast.SelectStmt, columns []output) {
+	last, ok := s.Cores[len(s.Cores)-1].(*ast.SelectQuery)
+	if !ok {
+		return
+	}
+	for _, term := range last.OrderBy {
+		e := uncollated(term.Expr)
+		numbered, _ := byPosition(e, columns)
+		for _, c := range columns {
+			isNamed := c.defined == numbered.defined || c.name == foldCase(columnIn(e))
+			if isNamed || len(s.Cores) > 1 {
+				c.defined.share()
+			}
+		}
+	}
+}
+
+// onlyPassesOn reports whether a SELECT has a single column or *, and does nothing else with its subquery.
+func onlyPassesOn(q *ast.SelectQuery) bool {
+	ofSubquery := len(q.From) == 1 && q.From[0].Select != nil
+	compares := q.Where != nil || q.Having != nil || len(q.GroupBy)+len(q.OrderBy) > 0
+	return ofSubquery && len(q.Columns) == 1 && !compares
+}
+
+// share accepts the nil definition of a table's column.
+func (d *definition) share() {
+	if d != nil {
+		d.shared = true
+	}
 }
 
 func removesDuplicates(s *ast.SelectStmt) bool {
@@ -205,6 +239,11 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 		if star, ok := c.Expr.(*ast.Star); ok {
 			list := a.count(in.stars[lower(star.Table)], 1)
 			a.spellStar(star, list)
+			if !onlyPassesOn(q) {
+				for _, starred := range list {
+					starred.defined.share()
+				}
+			}
 			columns = append(columns, list...)
 			continue
 		}

@@ -70,9 +70,9 @@ func (a *analysis) unpadChoices(o operand) bool {
 	return true
 }
 
-// operands returns the expressions that compute a column, or nil if one of them isn't written out.
+// operands returns the expressions that compute a column, or nil if one of them isn't written out, or has other uses.
 func (d *definition) operands() (list []operand) {
-	if d == nil {
+	if d == nil || d.shared || d.reused {
 		return nil
 	}
 	if d.node != nil {
