@@ -12,7 +12,7 @@ import (
 	"lockstep/engine/topic"
 )
 
-// A fork without history has the present state of a group, and nothing that was deleted or replaced.
+// A fork without history has the present state of a group, and nothing that was deleted or replaced, or any expired row.
 // It needs no format, because it is no entry and leaves only records that every format has.
 //
 // Rows, files, counters, consumers and the delayed calls that may still run stay, for all tenants.
@@ -124,7 +124,9 @@ func (m *Machine) forgetHistory() error {
 	if m.fault != nil {
 		return errors.New("the state has halted at a bug, and keeps transactions that it hasn't executed: take an earlier revision")
 	}
-	steps := []func() error{m.forgetChanges, m.forgetRevisions, m.forgetMessages, m.forgetFailedCalls, m.forgetRemovedFiles, m.sweepAll}
+	steps := []func() error{
+		m.forgetChanges, m.forgetRevisions, m.forgetExpiredRows, m.forgetMessages, m.forgetFailedCalls, m.forgetRemovedFiles, m.sweepAll,
+	}
 	for _, step := range steps {
 		if err := m.commitStep(); err != nil {
 			return err
@@ -167,6 +169,29 @@ func (m *Machine) forgetRevisions() error {
 	m.trimFeed(m.revision + 1)
 	m.feedKept = feed.Retention{}
 	m.giveUpDrops(m.drops.list, nil)
+	return nil
+}
+
+// forgetExpiredRows removes the rows that have expired by the fork's time. No reader sees them, but a
+// later sweep would put them into the feed. It leaves a row's key as the floor, so sweepAll must follow.
+func (m *Machine) forgetExpiredRows() error {
+	if m.compiled == nil {
+		return nil
+	}
+	m.tx.Now = instant(m.nowMillis)
+	m.parts.partItem = partItem{} // a fork has no prepared part that could hold a row
+	for _, t := range m.compiled.Tables {
+		if t.Expiry == nil {
+			continue
+		}
+		err := m.inPieces(func() (done bool, err error) {
+			removed, err := m.sweep(t, timer.MaxExpiredRows)
+			return removed == 0, err
+		})
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -326,3 +326,48 @@ func TestAForkWithoutHistoryKeepsAnUnfinishedRun(t *testing.T) {
 		t.Errorf("the fork has %+v with the run %+v, want that of %+v", h, run, before)
 	}
 }
+
+// No reader of the original sees them, and their removal would put them into the fork's feed.
+func TestAForkWithoutHistoryHasNoExpiredRows(t *testing.T) {
+	const schema = `
+tables:
+  sessions:
+    key: [id]
+    columns: {id: {type: string}, name: {type: string}, until: {type: timestamp, optional: true}, data: {type: string}}
+    indexes: {by_name: {columns: [name], unique: true}}
+    expires: until`
+	const insert = `{"insert": {"table": "sessions", "row": {"id": "'%s'", "name": "'%s'", "until": "%s", "data": "'%s'"}}}`
+	for _, format := range []uint32{engine.FormatTimers, engine.NewestFormat} {
+		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
+			f := &forked{lab: newLab(t, format, schema), planted: map[string]string{}}
+			key, name := f.plant("expired key"), f.plant("expired value")
+			for i := range 400 { // more bytes than one sweep removes
+				f.write(insert, fmt.Sprint(key, i), fmt.Sprint(name, i), "tx.now + duration('1h')", strings.Repeat("x", 3000))
+			}
+			f.write(insert, "later", "later", "tx.now + duration('3h')", "")
+			f.write(insert, "never", "never", "null", "")
+			f.millis += 2 * 3600_000
+			f.forkWithoutHistory(engine.Home{})
+			if places := f.found(); places != nil {
+				t.Errorf("the fork still has: %s", strings.Join(places, ", "))
+			}
+			if rows := f.scan("sessions"); len(rows) != 2 {
+				t.Errorf("the rows are %v", rows)
+			}
+
+			f.millis += 2 * 3600_000
+			if o := f.run("", timer.Expire("sessions", 100)).Outcome; string(o.Result) != "1" {
+				t.Errorf("want the removal of the one row that has expired since, got %+v", o)
+			}
+		})
+	}
+}
+
+func TestAGroupWithoutASchemaHasNoHistory(t *testing.T) {
+	f := &forked{lab: &lab{scene: newScene(t)}}
+	f.log(entry.Encode(&entry.Format{Origin: f.origin(), TimeMillis: f.millis, Version: engine.NewestFormat}))
+	f.forkWithoutHistory(engine.Home{})
+	if h := orFail(f.view().History(math.MaxUint64)); h != (engine.History{}) {
+		t.Errorf("the fork has %+v", h)
+	}
+}
