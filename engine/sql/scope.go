@@ -137,38 +137,6 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 	return columns
 }
 
-// markSorted notes which columns ORDER BY may name. In a union, that is any of them.
-func markSorted(s *ast.SelectStmt, columns []output) {
-	last, ok := s.Cores[len(s.Cores)-1].(*ast.SelectQuery)
-	if !ok {
-		return
-	}
-	for _, term := range last.OrderBy {
-		e := uncollated(term.Expr)
-		numbered, _ := byPosition(e, columns)
-		for _, c := range columns {
-			isNamed := c.defined == numbered.defined || c.name == foldCase(columnIn(e))
-			if isNamed || len(s.Cores) > 1 {
-				c.defined.share()
-			}
-		}
-	}
-}
-
-// onlyPassesOn reports whether a SELECT has a single column or *, and does nothing else with its subquery.
-func onlyPassesOn(q *ast.SelectQuery) bool {
-	ofSubquery := len(q.From) == 1 && q.From[0].Select != nil
-	compares := q.Where != nil || q.Having != nil || len(q.GroupBy)+len(q.OrderBy) > 0
-	return ofSubquery && len(q.Columns) == 1 && !compares
-}
-
-// share accepts the nil definition of a table's column.
-func (d *definition) share() {
-	if d != nil {
-		d.shared = true
-	}
-}
-
 func removesDuplicates(s *ast.SelectStmt) bool {
 	if q, ok := s.Cores[0].(*ast.SelectQuery); ok && len(s.Ops) == 0 {
 		return q.Distinct == ast.DistinctDistinct

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+	"github.com/sqlc-dev/meyer/ast"
 
 	"lockstep/engine/value"
 )
@@ -86,6 +87,38 @@ func (d *definition) operands() (list []operand) {
 		list = append(list, more...)
 	}
 	return list
+}
+
+// markSorted notes which columns ORDER BY may name. In a union, that is any of them.
+func markSorted(s *ast.SelectStmt, columns []output) {
+	last, ok := s.Cores[len(s.Cores)-1].(*ast.SelectQuery)
+	if !ok {
+		return
+	}
+	for _, term := range last.OrderBy {
+		e := uncollated(term.Expr)
+		numbered, _ := byPosition(e, columns)
+		for _, c := range columns {
+			isNamed := c.defined == numbered.defined || c.name == foldCase(columnIn(e))
+			if isNamed || len(s.Cores) > 1 {
+				c.defined.share()
+			}
+		}
+	}
+}
+
+// onlyPassesOn reports whether a SELECT has a single column or *, and does nothing else with its subquery.
+func onlyPassesOn(q *ast.SelectQuery) bool {
+	ofSubquery := len(q.From) == 1 && q.From[0].Select != nil
+	compares := q.Where != nil || q.Having != nil || len(q.GroupBy)+len(q.OrderBy) > 0
+	return ofSubquery && len(q.Columns) == 1 && !compares
+}
+
+// share accepts the nil definition of a table's column.
+func (d *definition) share() {
+	if d != nil {
+		d.shared = true
+	}
 }
 
 // withoutPadding returns the digits of a padded uint, or nil for any other value.
