@@ -49,6 +49,7 @@ type definition struct {
 	stored   bool // it is a table's column and no JSON, so it is never converted
 	wrapped  bool
 	reused   bool // its SELECT also uses it by its alias
+	shared   bool // ORDER BY or a * uses it too, so an edit of the node would change more than the result
 }
 
 func (a *analysis) lookUp(in *scope, table, column string) output {
@@ -110,6 +111,7 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 		a.distinct(columns)
 		a.matchOutside(s, columns)
 	}
+	markSorted(s, columns)
 	sorted := a.sortOutside(s, columns, branches)
 	if removesDuplicates(s) && (!sorted || len(s.Ops) > 0 && s.Ops[len(s.Ops)-1].All) {
 		a.needOnlyDecimals(columns...)
@@ -205,6 +207,11 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 		if star, ok := c.Expr.(*ast.Star); ok {
 			list := a.count(in.stars[lower(star.Table)], 1)
 			a.spellStar(star, list)
+			if !onlyPassesOn(q) {
+				for _, starred := range list {
+					starred.defined.share()
+				}
+			}
 			columns = append(columns, list...)
 			continue
 		}
