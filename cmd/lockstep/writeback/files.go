@@ -77,7 +77,7 @@ func (r *restorer) compareFiles(wanted, present *client.FileInfo) (Result, strin
 		return Skipped, "its retention has ended"
 	case present == nil:
 		return Inserted, ""
-	case r.protects(present.Revision):
+	case present.Revision > r.OverwriteUntil:
 		return Kept, fmt.Sprintf("differs in %s; last written at revision %d", difference, present.Revision)
 	case difference == "retention" && !expires: // no upload can switch off the retention of its folder
 		return Kept, "it expires only in " + r.Target + "; unless its folder has a retention there, remove it and repeat the command"

@@ -42,8 +42,8 @@ to it. It also deletes such calls and files, if --calls and --files select them.
 --calls restores delayed calls with their ids, times and senders, and needs an admin. Its
 expression may use ` + selection.CallVariables + `. A call that differs
 is treated like a row that differs. An overdue call may have been made in GROUP already, so
-it is skipped without --overdue. --files copies the files of a folder that are missing or
-differ, with their types and expiry. It keeps one only if it is newer than --overwrite-until.
+it is skipped without --overdue. --files copies the missing files of a folder, with their
+types and expiry. A file that differs is treated like a row that differs too.
 
 With any of these three flags, a row that --where no longer selects in GROUP is never
 overwritten. Messages are never copied. The command ends with a list of what it leaves out.
