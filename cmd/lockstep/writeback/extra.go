@@ -107,13 +107,21 @@ func (j *tableJob) addExtras(ctx context.Context, rows []row) error {
 	return nil
 }
 
-// protects reports whether OverwriteUntil is given, and something was written after it.
+// protects reports whether something is too new to be deleted.
 func (o *Options) protects(written uint64) bool {
+	return o.isAfterLimit(written) || written > o.PlannedAt
+}
+
+func (o *Options) isAfterLimit(written uint64) bool {
 	return o.OverwriteUntil > 0 && written > o.OverwriteUntil
 }
 
 func (o *Options) onlyInTarget(written uint64) string {
-	return fmt.Sprintf("%s lacks it, but it was written at revision %d, after --overwrite-until", o.Source, written)
+	limit := "this command began"
+	if o.isAfterLimit(written) {
+		limit = "--overwrite-until"
+	}
+	return fmt.Sprintf("%s lacks it, but it was written at revision %d, after %s", o.Source, written, limit)
 }
 
 // moved reports for each write whether it would replace a row that Where doesn't select in the target.

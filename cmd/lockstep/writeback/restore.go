@@ -22,6 +22,8 @@ type Summary struct {
 	Calls   *Report   `json:"calls,omitempty"` // a Row's key is the id
 	Files   *Report   `json:"files,omitempty"` // a Row's key is the path
 	LeftOut []string  `json:"left_out"`        // what the run doesn't compare, in sentences
+
+	PlannedAt uint64 `json:"-"` // see Options.PlannedAt
 }
 
 // restorer adds delayed calls and files to the job for rows.
@@ -49,6 +51,7 @@ func Restore(ctx context.Context, c *client.Client, o Options, e Extent) (*Summa
 	if err != nil {
 		return nil, err
 	}
+	r.summary.PlannedAt = r.PlannedAt
 	r.nameWhatIsLeftOut(ctx, tables)
 	return r.summary, r.restore(ctx, tables)
 }

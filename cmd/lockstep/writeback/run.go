@@ -34,12 +34,15 @@ type Options struct {
 	// DeleteExtra deletes the target's rows that Where selects and the source lacks. It needs a Where. If
 	// OverwriteUntil is given, rows that were committed after it are kept.
 	DeleteExtra bool
-	DryRun      bool
-	SameValues  bool                         // the groups may have had different conversions
-	SameRows    bool                         // a number from a sequence means the same row in both groups
-	Show        int                          // see Report.Rows
-	Progress    func(table string, rows int) // if set, it is called after each page
-	Warn        func(text string)            // if set, it is told what the run can't check or carry over
+	// PlannedAt is that of the Summary that the user has agreed to; 0 means the start of this run.
+	// Nothing is deleted that was written after this revision of the target.
+	PlannedAt  uint64
+	DryRun     bool
+	SameValues bool                         // the groups may have had different conversions
+	SameRows   bool                         // a number from a sequence means the same row in both groups
+	Show       int                          // see Report.Rows
+	Progress   func(table string, rows int) // if set, it is called after each page
+	Warn       func(text string)            // if set, it is told what the run can't check or carry over
 }
 
 type job struct {
@@ -119,6 +122,13 @@ func (j *job) plan(ctx context.Context) (jobs []*tableJob, err error) {
 	}
 	if !j.DeleteExtra {
 		return jobs, nil
+	}
+	if j.PlannedAt == 0 {
+		now, err := j.client.QueryWith(ctx, j.Target, []byte(`{"steps": [{"require": {"expr": "true", "code": "never"}}]}`), client.QueryOptions{})
+		if err != nil {
+			return nil, fmt.Errorf("reading the revision of %s: %w", j.Target, err)
+		}
+		j.PlannedAt = now.Revision
 	}
 	j.references = referencesOf(j.targets)
 	for _, tj := range slices.Backward(jobs) { // children first, so that most transactions are full

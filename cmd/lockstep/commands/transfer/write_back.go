@@ -36,8 +36,8 @@ the revision of the last one as --overwrite-until. Rows written after it are sti
 
 --delete-extra also deletes the rows of GROUP that SOURCE lacks, if --where selects them.
 It shows the plan and asks first. Nothing cascades: a row is refused if one that stays refers
-to it. It also deletes such calls and files, if --calls and --files select them. If you give
---overwrite-until, whatever was written after it is kept.
+to it. It also deletes such calls and files, if --calls and --files select them. Whatever is
+written after the command has begun, or after --overwrite-until, is kept.
 
 --calls restores delayed calls with their ids, times and senders, and needs an admin. Its
 expression may use ` + selection.CallVariables + `. A call that differs
@@ -84,7 +84,8 @@ A dry run has the exit code that it predicts.`,
 		}
 		defer release()
 		if o.DeleteExtra && !o.DryRun && !yes {
-			if err := confirmWriteBack(ctx, a, cl, o, extent); err != nil {
+			o.PlannedAt, err = confirmWriteBack(ctx, a, cl, o, extent)
+			if err != nil {
 				return err
 			}
 		}
@@ -121,6 +122,8 @@ func checkExtent(cmd *cobra.Command, o writeback.Options, e writeback.Extent) er
 	switch {
 	case o.DeleteExtra && o.Where == "":
 		return cli.Usagef("--delete-extra needs --where, which limits what is deleted; write --where true to mean all rows")
+	case o.DeleteExtra && o.OverwriteUntil == 0 && cmd.Flags().Changed("overwrite-until"):
+		return cli.Usagef("--overwrite-until 0 leaves nothing for --delete-extra to delete; give a revision of %s, or leave out one of the flags", o.Target)
 	case e.Overdue && e.Calls == "":
 		return cli.Usagef("--overdue needs --calls, which selects the delayed calls")
 	}
@@ -137,23 +140,23 @@ func restoreWithProgress(ctx context.Context, a *cli.App, cl *client.Client, o w
 	return writeback.Restore(ctx, cl, o, e)
 }
 
-// confirmWriteBack shows the plan, and asks unless it deletes nothing.
-func confirmWriteBack(ctx context.Context, a *cli.App, cl *client.Client, o writeback.Options, e writeback.Extent) error {
+// confirmWriteBack shows the plan, and asks unless it deletes nothing. It returns the revision of the plan.
+func confirmWriteBack(ctx context.Context, a *cli.App, cl *client.Client, o writeback.Options, e writeback.Extent) (plannedAt uint64, err error) {
 	o.DryRun = true
 	plan, err := restoreWithProgress(ctx, a, cl, o, e)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	deletes := func(r *writeback.Report) bool { return r.Counts[writeback.Deleted] > 0 }
 	if !slices.ContainsFunc(reportsOf(plan), deletes) {
-		return nil
+		return plan.PlannedAt, nil
 	}
 	var text strings.Builder
 	if err := writeSummary(&text, plan, o); err != nil {
-		return err
+		return 0, err
 	}
 	fmt.Fprintln(a.Err, text.String())
-	return a.Confirm(&cli.Destruction{Does: "deletes from " + o.Target + " what the plan shows", Name: o.Target, NeedsYes: true})
+	return plan.PlannedAt, a.Confirm(&cli.Destruction{Does: "deletes from " + o.Target + " what the plan shows", Name: o.Target, NeedsYes: true})
 }
 
 func writeBack(ctx context.Context, a *cli.App, cl *client.Client, form cli.Format, o writeback.Options, e writeback.Extent) error {
