@@ -15,8 +15,8 @@ import (
 	"lockstep/router/client"
 )
 
-// maxOverdueRefusals limits the keys that are tried for one overdue call. Each refused run uses one up.
-const maxOverdueRefusals = 20
+// maxKeys limits the keys that are tried for one call. Each run that sends the call uses one up.
+const maxKeys = 20
 
 // checkCalls finds a wrong expression, missing rights and an old format before anything is written.
 func (r *restorer) checkCalls(ctx context.Context) (err error) {
@@ -125,11 +125,13 @@ func (r *restorer) copyCall(ctx context.Context, id string) error {
 	if present != nil {
 		result, o.Replaces = Overwritten, present.Revision
 	}
+	key, wasRestored, err := r.nextKey(ctx, wanted)
+	if err != nil {
+		return err
+	}
+	o.Key = key
 	if r.Overdue && isOverdue(wanted) {
-		if o.Key, err = r.overdueKey(ctx, wanted); err != nil {
-			return err
-		}
-		if o.Key == "" {
+		if wasRestored {
 			r.note(r.summary.Calls, id, Skipped, "it is overdue, and an earlier run has restored it")
 			return nil
 		}
@@ -168,27 +170,31 @@ func (r *restorer) overdueText() string {
 	return "it is overdue, and may have been made in " + r.Target + " already; --overdue makes it at once"
 }
 
-// overdueKey returns the id of the transaction that restores an overdue call, or "" if that has committed.
-// Such a call is soon gone again, so only the recorded outcome keeps a repeated run from making it twice.
-func (r *restorer) overdueKey(ctx context.Context, c *client.StoredCall) (string, error) {
+// nextKey returns the id of the transaction that restores a call, and whether an earlier one has committed.
+// A call is gone once it is made, so only the recorded outcome keeps a later run from making it twice.
+// That is also true of a call that wasn't overdue yet when it was restored.
+func (r *restorer) nextKey(ctx context.Context, c *client.StoredCall) (key string, wasRestored bool, err error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %x", c.ID, c.Revision, c.Stored))
-	for attempt := range maxOverdueRefusals {
+	for attempt := range maxKeys {
 		key := fmt.Sprintf("write-back-%x-%d", sum[:16], attempt)
 		o, err := r.cl.Outcome(ctx, r.Target, key)
 		p, isProblem := errors.AsType[*client.Problem](err)
 		switch {
 		case client.HasCode(err, "unknown_transaction"):
-			return key, nil
+			return key, wasRestored, nil
 		case isProblem && p.Recorded():
 		case err != nil:
-			return "", err
+			return "", false, err
 		case o.Status == "committed":
-			return "", nil
+			wasRestored = true
 		case o.Status == "pending":
-			return key, nil
+			return key, wasRestored, nil
 		}
 	}
-	return "", fmt.Errorf("%s has refused the overdue call %q %d times; leave it out with --calls, and call its procedure yourself", r.Target, c.ID, maxOverdueRefusals)
+	if wasRestored { // that is on record, so any key will do
+		return "", true, nil
+	}
+	return "", false, fmt.Errorf("%s has refused the call %q %d times; leave it out with --calls, and call its procedure yourself", r.Target, c.ID, maxKeys)
 }
 
 // warnOfOtherProcedure is for a dry run, which can't ask the target whether a call fits.
