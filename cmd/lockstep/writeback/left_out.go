@@ -41,6 +41,7 @@ func (r *restorer) nameWhatIsLeftOut(ctx context.Context, chosen []*tableJob) {
 		r.leaveOutSome("files", count, known, "--files")
 	} else {
 		r.leaveOut("files outside %s", r.prefix)
+		r.nameUnlistedFiles(ctx)
 	}
 	if r.DeleteExtra && (r.Calls == "" || r.Files == "") {
 		r.nameNewerOnes()
@@ -66,6 +67,19 @@ func (r *restorer) countFiles(ctx context.Context) (count int64, known bool) {
 		return 0, false
 	}
 	return page.Usage.Files, true
+}
+
+// nameUnlistedFiles names what may belong to the folder's tenant in either group, such as unfinished uploads.
+func (r *restorer) nameUnlistedFiles(ctx context.Context) {
+	for _, group := range []string{r.Source, r.Target} {
+		texts, err := r.prefix.LeftOut(ctx, r.cl.Files(group))
+		if err != nil {
+			texts = []string{"any unfinished uploads, which could not be listed: " + err.Error()}
+		}
+		for _, text := range texts {
+			r.leaveOut("in %s, %s", group, text)
+		}
+	}
 }
 
 // nameNewerOnes says what DeleteExtra doesn't reach.
