@@ -35,6 +35,7 @@ func TestSlowImportCommand(t *testing.T) {
 			Dir: "testdata/import", RequireExplicitExec: true,
 			Cmds: map[string]func(*testscript.TestScript, bool, []string){
 				"exits": exits,
+				"shows": showsSoon,
 				"sqlite": func(ts *testscript.TestScript, _ bool, args []string) {
 					db, err := sqlite3.Open(ts.MkAbs(args[0]))
 					ts.Check(err)

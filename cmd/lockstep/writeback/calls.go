@@ -147,12 +147,15 @@ func isOverdue(c *client.StoredCall) bool { return !c.Due.After(time.Now()) }
 
 // whyNot returns the result for a call that isn't written, and otherwise an empty one.
 func (r *restorer) whyNot(wanted, present *client.StoredCall) (Result, string) {
+	isSame := wanted != nil && present != nil && bytes.Equal(present.Stored, wanted.Stored)
 	switch {
 	case wanted == nil || !r.selects(wanted):
 		return Skipped, "it has changed in " + r.Source + " while this command ran"
 	case wanted.Schedule != "":
 		return Skipped, setAside(&wanted.DelayedCall)
-	case present != nil && bytes.Equal(present.Stored, wanted.Stored):
+	case isSame && present.Status == "failed" && wanted.Status != "failed":
+		return Kept, "it has failed in " + r.Target + "; lockstep later retry makes it again"
+	case isSame:
 		return Equal, ""
 	case present != nil && !r.selects(present):
 		return Kept, "--calls doesn't select the call with this id in " + r.Target

@@ -124,7 +124,7 @@ func (j *job) plan(ctx context.Context) (jobs []*tableJob, err error) {
 		return jobs, nil
 	}
 	if j.PlannedAt == 0 {
-		now, err := j.client.QueryWith(ctx, j.Target, []byte(`{"steps": [{"require": {"expr": "true", "code": "never"}}]}`), client.QueryOptions{})
+		now, err := j.client.QueryWith(ctx, j.Target, []byte(`{"steps": [], "return": "0"}`), client.QueryOptions{})
 		if err != nil {
 			return nil, fmt.Errorf("reading the revision of %s: %w", j.Target, err)
 		}
