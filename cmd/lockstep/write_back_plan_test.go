@@ -20,8 +20,10 @@ func TestWriteBackDeletesNothingThatCameAfterItsPlan(t *testing.T) {
 	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(r.server, "http://")})
 	var runs atomic.Int32
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, rq *http.Request) {
-		// The plan and the real run each read the source's schema once.
-		if rq.URL.Path == "/v1/groups/planned-old/schema" && runs.Add(1) == 2 {
+		// The plan and the real run each begin with a look at the source's folder.
+		query := rq.URL.Query()
+		begins := strings.HasPrefix(rq.URL.Path, "/v1/groups/planned-old/") && query.Get("prefix") == "zero/" && query.Get("limit") == "1"
+		if begins && runs.Add(1) == 2 {
 			r.put("teams", 1, 0, "null")
 			if _, err := files.Put(t.Context(), "zero/new", strings.NewReader("new"), client.PutFileOptions{}); err != nil {
 				t.Error(err)
