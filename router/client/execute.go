@@ -85,7 +85,8 @@ type BatchPreview struct {
 	Obstacle string   `json:"obstacle"` // why on_delete would stop it
 	// Skippable means that a run with SkipFailed leaves the rows with an obstacle whole.
 	Skippable bool `json:"skippable"`
-	// CascadeCounts has an entry for each of Cascades. It is empty if the node runs an earlier version.
+	// CascadeCounts has an entry for each of Cascades. It is empty if the caller may not read all their
+	// rows, or if the node runs an earlier version.
 	CascadeCounts []CascadeCount `json:"cascade_counts"`
 	// CountsCut means that there were too many rows, so CascadeCounts has only those of the first matches.
 	CountsCut bool `json:"counts_cut"`

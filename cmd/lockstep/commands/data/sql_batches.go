@@ -270,7 +270,7 @@ func writeCascades(w io.Writer, rest *client.BatchPreview) error {
 		return nil
 	}
 	fmt.Fprintf(w, "Through on_delete, it also deletes or changes rows of %s.\n", strings.Join(rest.Cascades, ", "))
-	if len(rest.CascadeCounts) == 0 { // the node runs an earlier version
+	if len(rest.CascadeCounts) == 0 { // the role hides rows, or the node runs an earlier version
 		return nil
 	}
 	if rest.CountsCut {
