@@ -45,6 +45,27 @@ func TestRestoringACallMeetsMarksAndNeedsFormat9(t *testing.T) {
 	}
 }
 
+func TestForgettingAtARevisionMeetsMarksAndNeedsFormat9(t *testing.T) {
+	forget := func(l *lab) string {
+		return said(l.run("root", timer.ForgetIf("a", l.view().Timers().Call("a").Revision)))
+	}
+	for part, want := range map[string]string{
+		"":                                       outcome.CodeHeld, // a barrier
+		`{"steps": [{"forget": {"id": "'a'"}}]}`: outcome.CodeHeld,
+		`{"steps": [{"forget": {"id": "'b'"}}]}`: "ok",
+	} {
+		l := markedLab(t, engine.FormatTenants)
+		_, v := l.hold("root", part)
+		l.must(v)
+		if got := forget(l); got != want {
+			t.Errorf("beside the part %q: got %s, want %s", part, got, want)
+		}
+	}
+	if forget(markedLab(t, engine.FormatUpkeep)) == "ok" {
+		t.Error("format 8 has executed it")
+	}
+}
+
 func TestImportsRunsAndRepairsOfCallsMeetMarks(t *testing.T) {
 	send := func(document string) func(*lab) outcome.Reply {
 		return func(l *lab) outcome.Reply { return l.send("root", document) }

@@ -1042,7 +1042,9 @@ paths:
       tags: [timers]
       operationId: forgetDelayedCall
       summary: Delete a delayed call
-      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKeyParam'}
+        - {name: if_revision, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'The answer is `conflict` if the call has another `revision`. That needs format 9'}
       responses:
         '200': {$ref: '#/components/responses/CallChangeAnswer'}
         default: {$ref: '#/components/responses/ProblemAnswer'}

@@ -56,6 +56,7 @@ var histories = []history{
 	{"conditions", makeConditions},
 	{"tenants", makeTenants},
 	{"restored-calls", makeRestoredCalls},
+	{"forgotten-calls", makeForgottenCalls},
 	{"losses", makeLosses},
 	{"bans", makeBans},
 	{"erasures", makeErasures},

@@ -88,3 +88,30 @@ func (g *tenants) restoreCall(id string) {
 	put(timer.Restoration{Stored: stored, Overdue: true}, "")
 	g.operate(timer.MakeCall(id))
 }
+
+// makeForgottenCalls returns a group that forgets a delayed call only at the revision that was read.
+func makeForgottenCalls(t testing.TB) *primary {
+	g := &tenants{partGroup: partGroup{courier{primary: newPrimary(t, 86, 50)}}, test: t}
+	g.order(entry.Encode(&entry.Format{Origin: g.origin(), TimeMillis: g.now, Version: engine.FormatTenants}))
+	g.schema(tenantsSchema, nil)
+	g.app = access.Who{Name: "app", Token: "t"}
+	table := access.Table{On: true, Callers: []access.Caller{{ID: "t", Name: "app", Roles: []string{access.Writer}}}, Roles: []string{tenantsRole}}
+	g.order(entry.Encode(&entry.Access{Origin: g.origin(), TimeMillis: g.now, Version: 1, Table: table.Append(nil)}))
+	for n := range checkpoints {
+		id, ann := fmt.Sprint("id", n), g.signIn("ann", "acme")
+		forget := func(revision uint64, code string) {
+			if o := g.operate(timer.ForgetIf(id, revision)); o.Code != code {
+				t.Errorf("forgetting %s got %q (%s), want %q", id, o.Code, o.Message, code)
+			}
+		}
+		remind := g.typed(`{"procedure": "remind", "params": {"id": "` + id + `"}}`)
+		g.want(ann, remind, "null")
+		read := g.storedCall(id).Revision
+		g.want(ann, remind, "null")
+		forget(read, program.CodeConflict)
+		forget(g.storedCall(id).Revision, "")
+		forget(read, timer.CodeUnknownCall)
+		g.checkpoint()
+	}
+	return g.primary
+}

@@ -26,6 +26,8 @@ const (
 	opRetry  = "timer.retry"
 	opForget = "timer.forget"
 	opPut    = "timer.put"
+
+	opForgetIf = "timer.forget_if"
 )
 
 // Operations declares the operations of timers. Times are in Unix milliseconds.
@@ -48,6 +50,7 @@ func Operations() program.Operations {
 		opRerun:    {Targets: 1},
 		opRetry:    {Params: []program.Param{id}},
 		opForget:   {Params: []program.Param{id}},
+		opForgetIf: {Since: 9, Params: []program.Param{id, program.UintParam("revision")}},
 		opPut: {Since: 9, Params: []program.Param{
 			id, program.BoolParam("overdue"), program.UintParam("replaces"), program.UintParam("revision"), program.BytesParam("stored"),
 		}},
@@ -162,3 +165,8 @@ func Retry(id string) program.Typed { return request(opRetry, nil, value.OfStrin
 
 // Forget deletes a delayed call.
 func Forget(id string) program.Typed { return request(opForget, nil, value.OfString(id)) }
+
+// ForgetIf is like Forget, but spares a call with another revision, which has taken over the id.
+func ForgetIf(id string, revision uint64) program.Typed {
+	return request(opForgetIf, nil, value.OfString(id), value.OfUint(revision))
+}

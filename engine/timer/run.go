@@ -94,6 +94,8 @@ func Execute(h Host, op *program.Operation, params value.Value) (result value.Va
 			return w.rerun(op.Targets[0])
 		case opRetry, opForget:
 			return w.repair(p[0].Str(), op.Name == opRetry)
+		case opForgetIf:
+			return w.forgetIf(p[0].Str(), p[1].Uint())
 		case opPut:
 			return w.put(restorationOf(p))
 		}
@@ -311,6 +313,13 @@ func (w *Writer) rerun(name string) error {
 	}
 	w.save(s)
 	return nil
+}
+
+func (w *Writer) forgetIf(id string, revision uint64) error {
+	if d := w.Call(id); d != nil && d.Revision != revision {
+		return abort(program.CodeConflict, "the delayed call with this id has the revision %d, not %d; read it again", d.Revision, revision)
+	}
+	return w.repair(id, false)
 }
 
 // repair retries or forgets a delayed call.

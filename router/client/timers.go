@@ -5,6 +5,7 @@ import (
 	stdjson "encoding/json"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 )
 
@@ -204,6 +205,15 @@ func (t *Timers) RetryCall(ctx context.Context, id string) error {
 // ForgetCall deletes a delayed call.
 func (t *Timers) ForgetCall(ctx context.Context, id string) error {
 	_, err := t.client.topicCall(ctx, identifiedCall(http.MethodDelete, groupPath(t.group, "later", id), ""), nil)
+	return err
+}
+
+// ForgetCallIf deletes a delayed call if it still has this Revision. Otherwise the error is conflict.
+// It needs format 9. Nodes of the first release ignore the revision.
+func (t *Timers) ForgetCallIf(ctx context.Context, id string, revision uint64) error {
+	r := identifiedCall(http.MethodDelete, groupPath(t.group, "later", id), "")
+	r.query = url.Values{"if_revision": {strconv.FormatUint(revision, 10)}}
+	_, err := t.client.topicCall(ctx, r, nil)
 	return err
 }
 

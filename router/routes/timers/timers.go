@@ -3,6 +3,8 @@ package timers
 import (
 	"cmp"
 	"fmt"
+	"math"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
@@ -48,7 +50,7 @@ func Routes() []router.Route {
 
 		{Name: "later", Path: later, Where: router.Replica, Methods: []router.Method{show(listCalls, router.Compress, page...)}},
 		{Name: "later_call", Path: later + "/{call}", Where: router.Replica, Methods: []router.Method{
-			show(findCall, 0, router.Flag("stored")), putMethod(), change(router.DELETE, callChanger(timer.Forget, "forgotten")),
+			show(findCall, 0, router.Flag("stored")), putMethod(), forgetMethod(),
 		}},
 		{Name: "later_retry", Path: later + "/{call}/retry", Where: router.Replica, Methods: []router.Method{change(router.POST, callChanger(timer.Retry, "pending"))}},
 	}
@@ -112,6 +114,20 @@ func callChanger(operation func(id string) program.Typed, status string) router.
 		}
 		return rq.Answer(fasthttp.StatusOK, map[string]any{"status": status, "revision": revision})
 	}
+}
+
+// forgetMethod deletes a delayed call, with if_revision only the one that the caller has read.
+func forgetMethod() router.Method {
+	const condition = "if_revision"
+	m := change(router.DELETE, func(rq *router.Request) *api.Problem {
+		operation := timer.Forget
+		if revision, err := strconv.ParseUint(rq.Text(condition), 10, 64); err == nil { // the router has refused other values
+			operation = func(id string) program.Typed { return timer.ForgetIf(id, revision) }
+		}
+		return callChanger(operation, "forgotten")(rq)
+	})
+	m.Params = []router.Param{router.Number(condition, 1, math.MaxUint64)}
+	return m
 }
 
 func checkScheduleName(name string) *api.Problem {

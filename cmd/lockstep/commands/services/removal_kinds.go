@@ -2,7 +2,10 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
+	"sync/atomic"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/selection"
@@ -15,6 +18,7 @@ func callRemoval(expression, group string, cl *client.Client) (*removal, error) 
 	if err != nil {
 		return nil, err
 	}
+	f := &forgetter{timers: cl.Timers(group), calls: calls}
 	each := func(ctx context.Context, visit func(removable) error) (leftOut []string, _ error) {
 		var tally selection.Tally
 		for d, err := range calls.Each(ctx, cl, group, &tally) {
@@ -22,7 +26,7 @@ func callRemoval(expression, group string, cl *client.Client) (*removal, error) 
 				return nil, err
 			}
 			detail := fmt.Sprintf("%s %.100s, %s, due at %s", d.Procedure, d.Params, d.Status, dueText(d.Due))
-			forget := func(ctx context.Context) (bool, error) { return forgetIfSelected(ctx, cl.Timers(group), calls, d.ID) }
+			forget := func(ctx context.Context) (bool, error) { return f.forgetIfSelected(ctx, d.ID) }
 			if err := visit(removable{name: d.ID, detail: detail, remove: forget}); err != nil {
 				return nil, err
 			}
@@ -40,20 +44,50 @@ func callRemoval(expression, group string, cl *client.Client) (*removal, error) 
 	return &removal{noun: "delayed call", place: "for which the expression is true", each: each}, nil
 }
 
-// forgetIfSelected reads a call again, because its page may be old. Forgetting takes no condition, so
-// a call that replaces it between the two requests is still lost.
-func forgetIfSelected(ctx context.Context, timers *client.Timers, calls *selection.Calls, id string) (bool, error) {
-	d, err := timers.Call(ctx, id)
+// forgetter deletes the calls that are still selected. It is safe for concurrent use.
+type forgetter struct {
+	timers *client.Timers
+	calls  *selection.Calls
+	// unconditional means that the cluster is too old for a condition. A call that takes over an id
+	// between the reading and the deletion is then lost.
+	unconditional atomic.Bool
+}
+
+// forgetIfSelected reads a call again, because its page may be old, and its status changes without a new revision.
+func (f *forgetter) forgetIfSelected(ctx context.Context, id string) (bool, error) {
+	d, err := f.timers.Call(ctx, id)
 	if err == nil {
-		if selected, _ := calls.Matches(&d); !selected { // the last reading counts it if it is undecided
+		if selected, _ := f.calls.Matches(&d); !selected { // the last reading counts it if it is undecided
 			return false, nil
 		}
-		err = timers.ForgetCall(ctx, id)
+		err = f.forget(ctx, &d)
 	}
-	if client.HasCode(err, "unknown_call") {
+	if client.HasCode(err, "unknown_call") || client.HasCode(err, "conflict") { // the last reading judges its successor
 		return false, nil
 	}
 	return err == nil, err
+}
+
+func (f *forgetter) forget(ctx context.Context, d *client.DelayedCall) error {
+	if !f.unconditional.Load() {
+		err := f.timers.ForgetCallIf(ctx, d.ID, d.Revision)
+		if !refusesCondition(err) {
+			return err
+		}
+		f.unconditional.Store(true)
+	}
+	return f.timers.ForgetCall(ctx, d.ID)
+}
+
+// refusesCondition reports whether the node or the cluster's format is too old for ForgetCallIf.
+func refusesCondition(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	if !ok {
+		return false
+	}
+	oldNode := p.Code == "malformed" && strings.Contains(p.Detail, `"if_revision" is not a parameter`)
+	oldFormat := p.Code == "invalid" && strings.Contains(p.Detail, "format 9")
+	return oldNode || oldFormat
 }
 
 // fileRemoval is lockstep file remove --prefix.
