@@ -25,7 +25,7 @@ func timerSubject() subject {
 	return subject{
 		name: "timer", since: FormatTimers, spaces: []byte{timer.Space}, operations: timer.Operations(),
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
-			if c.Name == "timer.retry" || c.Name == "timer.forget" || c.Name == "timer.put" {
+			if c.Name == "timer.retry" || c.Name == "timer.forget" || c.Name == "timer.forget_if" || c.Name == "timer.put" {
 				m.parts.timer(c.Params.Field(0).Str())
 			}
 			result, err := timer.Execute(timerHost{&m.executor, c}, c.Operation, c.Params)

@@ -2,9 +2,7 @@ package services
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 
 	"lockstep/cmd/lockstep/cli"
@@ -79,14 +77,11 @@ func (f *forgetter) forget(ctx context.Context, d *client.DelayedCall) error {
 	return f.timers.ForgetCall(ctx, d.ID)
 }
 
-// refusesCondition reports whether the node or the cluster's format is too old for ForgetCallIf.
+// refusesCondition reports whether the cluster is too old for ForgetCallIf. The id and the revision
+// come from the cluster, so nothing else in the request can be wrong.
 func refusesCondition(err error) bool {
-	p, ok := errors.AsType[*client.Problem](err)
-	if !ok {
-		return false
-	}
-	oldNode := p.Code == "malformed" && strings.Contains(p.Detail, `"if_revision" is not a parameter`)
-	oldFormat := p.Code == "invalid" && strings.Contains(p.Detail, "format 9")
+	oldNode := client.HasCode(err, "malformed")
+	oldFormat := client.HasCode(err, "invalid")
 	return oldNode || oldFormat
 }
 
