@@ -245,6 +245,7 @@ func (g *eventGroup) create(withHold bool) {
 	})
 	g.epoch = fmt.Sprintf(`{"task": "%s-job", "epoch": %s}`, g.name, g.epoch)
 	g.deploy()
+	g.must(g.admin, "POST", "/erasure", "", "")
 	if g.held = withHold; withHold {
 		g.hold(g.app, "earlier", eventHeld)
 	}
@@ -433,6 +434,9 @@ var stateKinds = []stateKind{
 				"; " + g.try("POST", "/transactions/later/abort", "")
 		}
 		return g.try("POST", "/transactions/earlier/commit", "") + "; " + g.tryAs(g.admin, "GET", "/tables/things/rows?key=9", "")
+	}},
+	{"erasures", "erase", func(g *eventGroup) string {
+		return g.tryAs(g.admin, "GET", "/erasure", "", "status") + "; " + g.tryAs(g.admin, "POST", "/erasure?"+g.timeout(), "", "status")
 	}},
 	{"schema", "Change", func(g *eventGroup) string {
 		_, present := g.ask(g.admin, "GET", "/schema?types=false", "")

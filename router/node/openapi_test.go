@@ -147,6 +147,8 @@ GET /v1/groups/bank/tables/accounts/rows
 GET /v1/groups/bank/tables/accounts/rows Accept: text/csv
 GET /v1/groups/bank/tables/accounts/rows Accept: application/x-ndjson
 POST /v1/groups/bank/verify
+POST /v1/groups/bank/erasure
+GET /v1/groups/bank/erasure
 GET /v1/groups/bank/export
 GET /v1/groups/bank/changes?from=0&follow=false
 GET /v1/groups/bank/history
