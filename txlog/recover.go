@@ -86,6 +86,23 @@ func (s *logStore) between(shard, replica, first, last uint64) ([]raftpb.Entry, 
 	return entries, err
 }
 
+// LogsOf returns the replicas of a group that have a log on this host, whether they run or not.
+func (h *Host) LogsOf(shard uint64) (replicas []uint64, err error) {
+	err = h.withLog(func(s *logStore) error {
+		all, err := s.ListNodeInfo()
+		for _, one := range all {
+			if one.ShardID == shard {
+				replicas = append(replicas, one.ReplicaID)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("txlog: listing the logs of group %d: %w", shard, err)
+	}
+	return replicas, nil
+}
+
 // ReadTail calls each with the entries after the given one up to the end of the log, committed or
 // not. If the rest of the group is lost, any of them may have been acknowledged. The replica must
 // not be running. The bytes are valid only during the call.

@@ -210,6 +210,9 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	if err := k.begin(j, "it cleans the files of its logs"); err != nil {
 		return err
 	}
+	if err := k.clearBareLogs(ctx, j.question); err != nil {
+		return err
+	}
 	if err := k.Replicas.Logs().Scrub(ctx); err != nil {
 		return fmt.Errorf("cleaning the files of its logs: %w", err)
 	}
@@ -222,6 +225,39 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 		return errors.New("its copy has changed meanwhile, so it begins again")
 	}
 	return k.changeNotes(func(notes map[uint64]note) { notes[j.Shard] = note{Mark: j.Erasure.Mark, Replica: id} })
+}
+
+// clearBareLogs deals with the group's logs that have no state, because neither a cut nor the status reaches them.
+// A recovery leaves one on its source, and the rebuilt group has all of that. Any other may have commits that the group lacks.
+func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
+	cat, logs := k.Catalog.Current(), k.Replicas.Logs()
+	var source datadir.ReplicaID
+	if g, _ := cat.Group(q.Group); g.Origin != nil && g.Origin.NodeID == k.Self.ID {
+		source = datadir.ReplicaID{Shard: g.Origin.Shard, Replica: g.Origin.Replica}
+	}
+	for _, shard := range k.shardsOf(q) {
+		replicas, err := logs.LogsOf(shard)
+		if err != nil {
+			return err
+		}
+		aside, err := k.Dir.Aside(shard)
+		if err != nil {
+			return err
+		}
+		for _, id := range replicas {
+			r := datadir.ReplicaID{Shard: shard, Replica: id}
+			switch {
+			case k.Dir.Has(shard, id), slices.Contains(aside, r):
+			case r == source && !k.Replicas.IsSeed(cat, r):
+				if err := logs.RemoveData(ctx, shard, id); err != nil {
+					return fmt.Errorf("removing the log from before the group's recovery: %w", err)
+				}
+			default:
+				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(shard, id))
+			}
+		}
+	}
+	return nil
 }
 
 func (k *cleaner) cleanCopy(ctx context.Context, j *job, c *replica.Replica) error {
