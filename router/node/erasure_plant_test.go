@@ -56,6 +56,8 @@ type plantation struct {
 	halt   atomic.Pointer[func(node, step string) bool]
 	flawed atomic.Bool // n3 then executes an entry wrongly
 	values []plantedValue
+	// anyStays has the kinds of remains that may have every value.
+	anyStays []string
 }
 
 // newPlantation starts a cluster whose time is not fast yet, so that nothing ends before it is found.
@@ -245,9 +247,9 @@ func (p *plantation) plantInCluster() {
 	n1.must("POST", "/v1/groups/gone/transactions", fmt.Sprintf("{"+look+"}", p.plantIn("n5/raft/", "a deleted group's log")))
 	n1.must("DELETE", "/v1/groups/gone", "")
 
-	// Each group coordinates once. The other one has a receipt with the id.
+	// Each group coordinates once. The other one has a receipt with all parts.
 	const across = `{"id": %q, "parts": [{"group": "bank", "steps": [], "return": "'%s'"}, {"group": "shop", "steps": []}]}`
-	p.must("POST", "/transactions", across, "led by bank", p.plant("a coordinator's record"))
+	p.must("POST", "/transactions", across, "led by bank", p.plant("a coordinator's record", api.RemainsCoordinated))
 	ledByShop := fmt.Sprintf(across, p.plant("a receipt", api.RemainsCoordinated), p.plant("another coordinator's record", api.RemainsCoordinated))
 	n1.must("POST", "/v1/groups/shop/transactions", ledByShop)
 }
@@ -255,7 +257,9 @@ func (p *plantation) plantInCluster() {
 // findAndHurry checks that each value is on a disk. Then the nodes start again, with fast time.
 func (p *plantation) findAndHurry() {
 	p.t.Helper()
-	p.must("POST", "/verify", "") // all copies have everything
+	for _, m := range p.nodes {
+		m.must("GET", "/v1/groups/bank/tables/people/rows", "") // its copy has everything
+	}
 	each(p.nodes, (*member).stop) // the stores write their tables
 	p.wantFound(p.values)
 	for _, m := range p.nodes {
@@ -299,8 +303,9 @@ func (p *plantation) wantErased(e api.Erasure) {
 		if len(v.stays) > 0 && len(files) == 0 {
 			p.t.Errorf("%s was deleted, although somebody may want it", v.place)
 		}
+		allowed := slices.Concat(v.stays, p.anyStays)
 		for _, path := range files {
-			names := func(r api.Remainder) bool { return slices.Contains(v.stays, r.Kind) && p.covers(r, path) }
+			names := func(r api.Remainder) bool { return slices.Contains(allowed, r.Kind) && p.covers(r, path) }
 			if !slices.ContainsFunc(e.Remains, names) {
 				p.t.Errorf("%s is still in %s", v.place, path)
 			}
@@ -325,7 +330,8 @@ func (p *plantation) covers(r api.Remainder, path string) bool {
 		case api.RemainsInBackups:
 			return r.Node == m.cfg.Name && filepath.Dir(path) == r.Name
 		case api.RemainsSetAside:
-			return r.Node == m.cfg.Name && isIn(m.cfg.Data, r.Name)
+			hasLog := func() bool { return strings.HasPrefix(r.Name, "aside/") && m.HasLogOf(r.Name) }
+			return r.Node == m.cfg.Name && (isIn(m.cfg.Data, r.Name) || isIn(m.cfg.Data, "raft") && hasLog())
 		case api.RemainsInFork, api.RemainsCoordinated:
 			return hasCopy(r.Name) && (isIn(m.CopyFolder(r.Name)) || isIn(m.cfg.Data, "raft"))
 		}

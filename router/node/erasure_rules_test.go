@@ -142,7 +142,7 @@ func TestSlowThePastOfAQuietGroupEndsOnTime(t *testing.T) {
 				path   string
 				stated time.Duration
 			}{
-				{"/transactions/once?consistency=local", 30 * time.Minute},
+				{"/transactions/once", 30 * time.Minute},
 				{fmt.Sprintf("/tables/accounts/rows?key=a&consistency=local&at_revision=%s", revision), time.Hour},
 			} {
 				awaits(t, past.path+" ends", func() bool { return n1.send("GET", n1.bankPath()+past.path, "").status/100 == 4 })

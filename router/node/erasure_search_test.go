@@ -106,7 +106,7 @@ func searchBackupFolder(folder string, needle []byte) (files []string, err error
 
 func decodeBackup(name string, raw []byte) ([]byte, error) {
 	switch _, isSign := backups.SignOf(name); {
-	case isSign, strings.HasSuffix(name, ".json"):
+	case isSign, strings.HasSuffix(name, ".txt"):
 		return raw, nil
 	case backups.IsPack(name):
 		return decodePack(raw)

@@ -115,6 +115,9 @@ func TestSlowAnErasureLeavesNothingThatItDoesNotName(t *testing.T) {
 	simulateCase(t, "in a busy group", testErasureInABusyGroup)
 	simulateCase(t, "in an idle group with a node that returns later", testErasureWithAnAbsentNode)
 	simulateCase(t, "with a crash at each step", testErasureWithCrashes)
+	simulateCase(t, "while a copy moves", testErasureWhileACopyMoves)
+	simulateCase(t, "across a recovery", testErasureAcrossARecovery)
+	simulateCase(t, "with a continuous backup", testErasureWithAContinuousBackup)
 }
 
 func testErasureInABusyGroup(t *testing.T) {
@@ -237,6 +240,56 @@ func testErasureWithCrashes(t *testing.T) {
 	n1.erasureIs(api.ErasureDone)
 	crash("at the end", api.ErasureDone, func() {})
 	p.finish()
+}
+
+// n4 has confirmed before it gets a copy, from nodes that still have everything.
+func testErasureWhileACopyMoves(t *testing.T) {
+	p := newPlantation(t, 4, 3)
+	p.plantInState()
+	p.findAndHurry()
+	n1 := p.nodes[0]
+	p.haltAt("it rewrites its copy")
+	p.begin()
+	p.passFilesHour()
+	n1.untilErasure("has only n4's word", func(e api.Erasure) bool { return slices.Equal(unconfirmed(e), []string{"n1", "n2", "n3"}) })
+	n1.must("POST", bankCopies, `{"node": "n4"}`)
+	n1.untilKinds("bank", "n1 n2 n3 n4")
+	n1.must("DELETE", bankCopies+"/n3", "")
+	n1.untilKinds("bank", "n1 n2 n4")
+	if e := n1.erasure(); !slices.Contains(unconfirmed(e), "n4") {
+		t.Errorf("with its new copy, n4 still counts as clean: %+v", e)
+	}
+	p.halt.Store(nil)
+	p.finish()
+}
+
+// The rebuilt group has a new log beside the former one on n1, and n2 returns with an old copy.
+func testErasureAcrossARecovery(t *testing.T) {
+	p := newPlantation(t, 3, 2)
+	p.anyStays = []string{api.RemainsSetAside}
+	p.plantInState()
+	p.findAndHurry()
+	n1, n2 := p.nodes[0], p.nodes[1]
+	p.begin()
+	n2.crash()
+	n1.rebuild("bank")
+	n1.erasureIs(api.ErasureWaiting)
+	n2.start()
+	p.passFilesHour()
+	p.finish()
+}
+
+func testErasureWithAContinuousBackup(t *testing.T) {
+	p := newPlantation(t, 1, 1, shipsAt("n1"))
+	p.anyStays = []string{api.RemainsInBackups}
+	p.plantInState()
+	p.findAndHurry()
+	p.begin()
+	p.passFilesHour()
+	p.finish()
+	if p.filesWith(p.values[0]) == nil {
+		t.Errorf("the backup has lost %s", p.values[0].place)
+	}
 }
 
 func TestASingleCopyIsErased(t *testing.T) { simulate(t, testASingleCopyIsErased) }
