@@ -85,6 +85,7 @@ func (l *life) addMachine(site string) *machine {
 	m.cfg.BackupDir = l.vault
 	m.cfg.MemTableBytes = 8 << 20 // clearing larger ones would be most of the work of a start
 	m.cfg.Overrides.SnapshotEntries = l.layout.SnapshotEntries
+	m.cfg.Overrides.TickSpeed = l.eraser.speed
 	m.cfg.Overrides.Disk = func(context.Context, string) (free, total uint64, err error) { return 50 << 30, 100 << 30, nil }
 	m.cfg.Overrides.CPU = func() float64 { return l.layout.CPU }
 	for _, other := range l.machines {
@@ -102,6 +103,9 @@ func (l *life) createGroups() {
 		l.operator.insist(fmt.Sprintf("group create %s --copies %d", group, copiesPerGroup))
 		if l.layout.Moves != "" {
 			l.operator.insist(fmt.Sprintf("group settings %s moves=%s heal_after=%s", group, l.layout.Moves, healAfter))
+		}
+		if l.eraser.speed != 0 {
+			l.operator.insist(fmt.Sprintf("group settings %s key_retention=%s", group, longRetention))
 		}
 		l.must(l.operator.request(func(ctx context.Context, c *client.Client) error {
 			if _, err := c.PutSchema(ctx, group, []byte(schema), client.SchemaOptions{}); err != nil {

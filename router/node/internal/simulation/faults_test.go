@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"hash/crc32"
+	"strings"
 	"time"
 )
 
@@ -114,7 +115,11 @@ func (l *life) haltsBefore(m *machine, p *process, step string) bool {
 		return p.halted
 	}
 	p.steps[step] = true
-	isTrap := crc32.ChecksumIEEE(fmt.Append(nil, l.seed, m.name, step))%7 == 0
+	oneIn := uint32(7)
+	if strings.HasPrefix(step, "erase ") { // few of them happen amid faults
+		oneIn = 3
+	}
+	isTrap := crc32.ChecksumIEEE(fmt.Append(nil, l.seed, m.name, step))%oneIn == 0
 	if !isTrap || l.traps.Add(-1) < 0 {
 		return false
 	}

@@ -17,6 +17,8 @@ const maxRun = 500_000
 type history struct {
 	writes         []*write
 	lost, salvaged int // receipts, for the summary
+	// firstRepeatable is the index of the first write whose id the groups surely know.
+	firstRepeatable int
 	excuses
 }
 
@@ -71,7 +73,7 @@ func (h *history) announce(group string, kept uint64) {
 
 // drawWrite returns a new write, or sometimes a recent one to send again.
 func (h *history) drawWrite(d dice, k kind) *write {
-	recent := filter(h.writes[max(0, len(h.writes)-recentWrites):], func(w *write) bool { return w.kind.name == k.name })
+	recent := filter(h.writes[max(h.firstRepeatable, len(h.writes)-recentWrites):], func(w *write) bool { return w.kind.name == k.name })
 	if len(recent) > 0 && d.oneIn(5) {
 		return pick(d, recent)
 	}

@@ -41,6 +41,7 @@ type life struct {
 	machines []*machine // also the destroyed ones, so that no name is used twice
 	vault    string     // the place for backups
 	operator *operator
+	eraser   *eraser
 	history  *history
 }
 
@@ -51,8 +52,9 @@ func live(t *testing.T, network *simkit.Network, seed uint64) {
 	l.dice = script.fork()
 	l.layout = drawLayout(script)
 	l.operator = newOperator(l)
+	l.eraser = newEraser(l.operator)
 	l.history = new(history)
-	l.tell("seed %d: %+v", seed, l.layout)
+	l.tell("seed %d: %+v, with the tick speed %d", seed, l.layout, l.eraser.speed)
 
 	l.found()
 	l.createGroups()
@@ -60,6 +62,7 @@ func live(t *testing.T, network *simkit.Network, seed uint64) {
 		l.play(pick(script, l.layout.episodes()), script.fork())
 	}
 	l.play(totalLoss, script.fork())
+	l.eraser.finish()
 
 	for _, m := range l.machinesThatAre(inService) {
 		m.destroy()
@@ -71,16 +74,20 @@ func live(t *testing.T, network *simkit.Network, seed uint64) {
 
 // play runs an episode and checks the promises. Its own dice keep its choices apart from the timing of earlier ones.
 func (l *life) play(e episode, d dice) {
+	l.history.beginEpisode()
+	l.eraser.beforeEpisode()
 	l.tell("episode: %s", e.name)
 	l.dice = d
-	l.history.beginEpisode()
 	stopClients := l.startClients()
 	l.pause(l.dice.between(time.Second, 3*time.Second))
+	waitForEraser := l.eraser.duringEpisode()
 	e.run(l)
+	waitForEraser()
 	l.tell("the faults have ended")
 	l.operator.heal()
 	stopClients()
 	l.audit()
+	l.eraser.afterEpisode()
 }
 
 func (l *life) takeTurn()   { l.turn <- struct{}{} }

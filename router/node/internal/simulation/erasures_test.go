@@ -1,0 +1,229 @@
+package simulation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"lockstep/router/api"
+	"lockstep/router/client"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/storescan"
+	"lockstep/txlog/txlogtest"
+)
+
+// Fast ticks let the feed's hour pass in seconds, and they shorten the time of ids as much. But promise 1 needs ids
+// that outlast every retry. So groups have longRetention, which even then is longer than any life. They get
+// shortRetention only between episodes, when every write has its outcome, and no client repeats those writes later.
+const (
+	longRetention  = 31 * 24 * time.Hour
+	shortRetention = time.Minute
+	feedTime       = time.Hour
+	waitsForFeed   = "the change feed"
+)
+
+// tickSpeeds has the Overrides.TickSpeed of lives. Those with 0 don't erase.
+var tickSpeeds = []int{0, 0, 150, 400}
+
+// eraser begins erasures, and checks promise 5.
+type eraser struct {
+	*operator
+	// choices are apart from all other dice, so that a seed has the same episodes and faults with and without erasures.
+	choices dice
+	speed   int
+	secrets map[string]*secret // by group
+	// lostAt is when the cluster was last lost. The backup of an erasure that was done by then may begin before that erasure.
+	lostAt time.Time
+}
+
+// secret is a value that a group has had and deleted.
+type secret struct {
+	value string
+	mark  uint64 // of the latest erasure that began between episodes
+}
+
+func newEraser(o *operator) *eraser {
+	e := &eraser{operator: o, choices: dice{rand.New(rand.NewPCG(o.seed, 1))}, secrets: map[string]*secret{}}
+	e.speed = pick(e.choices, tickSpeeds)
+	return e
+}
+
+// beforeEpisode may begin erasures. They then wait only for the feed, and the episode's faults meet their last steps.
+func (e *eraser) beforeEpisode() {
+	if e.speed == 0 || e.choices.oneIn(3) {
+		return
+	}
+	chosen := shuffled(e.choices, groups)[:1+e.choices.IntN(len(groups))]
+	lead := e.choices.between(0, feedTime/time.Duration(e.speed))
+	for _, group := range chosen {
+		e.endEarlier(group)
+	}
+	for _, group := range chosen {
+		s := e.plant(group)
+		var begun api.Erasure
+		e.until("an erasure begins", func() error { return e.show("group erase "+group, &begun) })
+		s.mark = begun.Revision
+		e.until("the erasure waits only for the feed", func() error { return e.waitsOnlyForFeed(group) })
+		e.keepIDs(group, longRetention)
+	}
+	e.heal() // the backup has the erasures now, so no episode may lose them
+	e.pause(lead)
+}
+
+// plant writes and deletes a group's secret. The search must find it, or it would prove nothing later.
+func (e *eraser) plant(group string) *secret {
+	if e.secrets[group] == nil {
+		e.secrets[group] = &secret{value: fmt.Sprintf("%016x%016x", e.choices.Uint64(), e.choices.Uint64())}
+	}
+	s := e.secrets[group]
+	for _, sql := range []string{"insert into writes (id, times) values (?, 0) on conflict (id) do nothing", "delete from writes where id = ?"} {
+		e.until("a secret is planted", func() error {
+			return e.request(func(ctx context.Context, c *client.Client) error {
+				_, err := c.Execute(ctx, group, []client.Statement{{SQL: sql, Params: []any{s.value}}}, "")
+				return err
+			})
+		})
+	}
+	hasIt := func(m *machine) bool {
+		files, err := m.filesWith(s.value)
+		e.must(err)
+		return len(files) > 0
+	}
+	if !slices.ContainsFunc(e.machinesThatAre(inService), hasIt) {
+		e.must(fmt.Errorf("the search doesn't find the secret of %s before its erasure", group))
+	}
+	return s
+}
+
+// endEarlier lets a group's ids end, and with them the erasures that began amid faults.
+func (e *eraser) endEarlier(group string) {
+	e.history.firstRepeatable = len(e.history.writes)
+	e.keepIDs(group, shortRetention)
+	e.checkGone(group, e.awaitDone(group, 0))
+}
+
+func (e *eraser) waitsOnlyForFeed(group string) error {
+	status, err := e.erasure(group, 0)
+	if err == nil && status.Status == api.ErasureWaiting && !slices.Equal(status.WaitsFor, []string{waitsForFeed}) {
+		return fmt.Errorf("it waits for %q", status.WaitsFor)
+	}
+	return err
+}
+
+// keepIDs sets a group's key_retention, and waits until its log has that.
+func (e *eraser) keepIDs(group string, retention time.Duration) {
+	e.insist(fmt.Sprintf("group settings %s key_retention=%s", group, retention))
+	e.until("the group keeps ids for "+retention.String(), e.everyStatus(func(s *api.ClusterStatus) error {
+		for _, g := range s.Groups {
+			window := time.Duration(g.KeyWindowSeconds) * time.Second
+			if g.Name == group && (window > shortRetention) != (retention > shortRetention) {
+				return fmt.Errorf("%s has the ids of %s", group, window)
+			}
+		}
+		return nil
+	}))
+}
+
+// duringEpisode may try to begin another erasure amid the faults. That one waits until the ids end again.
+func (e *eraser) duringEpisode() (wait func()) {
+	if e.speed == 0 {
+		return func() {}
+	}
+	group, delay := pick(e.choices, groups), e.choices.between(0, 8*time.Second)
+	return e.meanwhile(func() {
+		e.pause(delay)
+		err := e.request(func(ctx context.Context, c *client.Client) error {
+			_, err := c.Erase(ctx, group)
+			return err
+		})
+		e.tell("another erasure of %s was asked for: %v", group, err)
+	})
+}
+
+// afterEpisode checks the erasures that began before it.
+func (e *eraser) afterEpisode() {
+	for _, group := range groups {
+		if s := e.secrets[group]; s != nil {
+			e.checkGone(group, e.awaitDone(group, s.mark))
+		}
+	}
+}
+
+// finish lets those erasures end too that began amid faults.
+func (e *eraser) finish() {
+	if e.speed == 0 {
+		return
+	}
+	for _, group := range groups {
+		e.endEarlier(group)
+	}
+}
+
+// awaitDone waits for the erasure that covers a mark. For 0, it waits for the latest one, if there is any.
+func (e *eraser) awaitDone(group string, mark uint64) (status api.Erasure) {
+	e.until("the erasure of "+group+" ends", func() (err error) {
+		status, err = e.erasure(group, mark)
+		neverBegan := mark == 0 && status.Status == api.ErasureNone
+		if err == nil && status.Status != api.ErasureDone && !neverBegan {
+			return fmt.Errorf("never erased: its status is %+v", status)
+		}
+		return err
+	})
+	return status
+}
+
+func (e *eraser) erasure(group string, mark uint64) (status api.Erasure, err error) {
+	err = e.request(func(ctx context.Context, c *client.Client) error {
+		doc, err := c.Erasure(ctx, group, mark)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(doc, &status)
+	})
+	return status, err
+}
+
+// checkGone searches all nodes for the secret of a group whose erasure is done.
+func (e *eraser) checkGone(group string, status api.Erasure) {
+	s := e.secrets[group]
+	if s == nil {
+		return
+	}
+	if status.Finished.Before(e.lostAt) {
+		e.tell("the secret of %s may be back, because a restore followed its erasure", group)
+		return
+	}
+	for _, m := range e.machinesThatAre(inService) {
+		isNamed := slices.ContainsFunc(status.Remains, func(r api.Remainder) bool {
+			return r.Node == m.name && (r.Kind == api.RemainsSetAside || r.Kind == api.RemainsOnNode)
+		})
+		files, err := m.filesWith(s.value)
+		e.must(err)
+		if len(files) > 0 && !isNamed {
+			e.fail(fmt.Errorf("not erased: %s has the secret of %s in %v, and the status is %+v", m, group, files, status))
+		}
+	}
+	e.tell("%s has erased its secret, up to revision %d", group, status.Revision)
+}
+
+// filesWith returns the files of the machine's logs and stores that have a value.
+func (m *machine) filesWith(value string) ([]string, error) {
+	folder := m.snapshot()
+	defer os.RemoveAll(folder)
+	files, err := txlogtest.Search(filepath.Join(folder, datadir.RaftDir), []byte(value))
+	if err != nil {
+		return nil, err
+	}
+	inStores, err := storescan.Search(nil, filepath.Join(folder, datadir.GroupsDir), []byte(value))
+	if errors.Is(err, fs.ErrNotExist) {
+		return files, nil
+	}
+	return append(files, inStores...), err
+}
