@@ -33,6 +33,9 @@ func Load(file string, flags map[string]string, lookup func(string) (string, boo
 	if err != nil {
 		return cfg, err
 	}
+	if err := cfg.readFastTicks(lookup); err != nil {
+		return cfg, err
+	}
 	cfg.divideMemory(goLimit(lookup))
 	return cfg, check(&cfg)
 }
@@ -143,6 +146,7 @@ func fromEnvironment(lookup func(string) (string, bool)) source {
 // misspelt.
 func UnknownVariables(environment []string) []string {
 	known := map[string]bool{"LOCKSTEP_CONFIG": true, "LOCKSTEP_CONTEXT": true, "LOCKSTEP_SERVER": true, "LOCKSTEP_TOKEN": true, "LOCKSTEP_TOKEN_FILE": true, "LOCKSTEP_MIRROR_TO": true}
+	known[FastTicksVariable] = true
 	for _, s := range definitions() {
 		known[s.variable()] = true
 	}

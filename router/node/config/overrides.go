@@ -33,7 +33,9 @@ type Overrides struct {
 	// DropsAfter replaces time.After in the watch for drops, which ignores Wall on purpose.
 	DropsAfter func(time.Duration) <-chan time.Time
 	// TickSpeed makes the monotonic clock of ticks and erasures so many times faster; 0: it is not.
+	// TickGroup limits the faster ticks to one group, unless it is empty.
 	TickSpeed int
+	TickGroup string
 	// VoterPatience is how long a voter of the system group may be silent before another node gets
 	// its vote.
 	//

@@ -108,6 +108,9 @@ func serve(ctx context.Context, a *cli.App, cfg settings.Config, read func() (se
 	for _, name := range settings.UnknownVariables(os.Environ()) {
 		log.Warn("an environment variable is not known and has no effect", "variable", name)
 	}
+	if warning := cfg.FastTicksWarning(); warning != "" {
+		log.Warn("this node is unsafe", "why", warning)
+	}
 	for _, doubt := range cfg.Doubts {
 		log.Warn("a setting may mean something else than it shows", "why", doubt)
 	}
@@ -207,6 +210,9 @@ func checkConfig(ctx context.Context, a *cli.App, cfg settings.Config) error {
 	}
 	for _, name := range settings.UnknownVariables(os.Environ()) {
 		found.Notes = append(found.Notes, "the environment variable "+name+" is not known and has no effect")
+	}
+	if warning := cfg.FastTicksWarning(); warning != "" {
+		found.Notes = append(found.Notes, warning)
 	}
 	for _, note := range append(found.Notes, cfg.Doubts...) {
 		fmt.Fprintln(a.Out, "Note:", note)
