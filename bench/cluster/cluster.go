@@ -79,6 +79,9 @@ type Config struct {
 	// OwnClocks gives each node a time of day of its own.
 	OwnClocks bool
 
+	// FastTicks lets a group be erased within seconds.
+	FastTicks FastTicks
+
 	// Copies is the number of copies of the group, on the first nodes; 0: one on every node.
 	Copies int
 
@@ -121,6 +124,7 @@ type Cluster struct {
 	deployed bool
 	small    bool
 	clocks   bool
+	ticks    FastTicks
 	syncs    *tamper.Syncs // nil: syncs work normally
 	launcher child.Launcher
 	wire     *wire.Net // nil: the nodes use the loopback interface
@@ -175,6 +179,7 @@ func (c *Cluster) launch(cfg Config) (err error) {
 	c.launcher = child.NewLauncher()
 	c.profile, c.exact, c.small, c.clocks = cfg.Profile, cfg.ExactLogs, cfg.SmallDisks, cfg.OwnClocks
 	c.deployed, c.memory = cfg.Deployed, cmp.Or(cfg.Memory, NodeMemory(len(places)))
+	c.ticks = cfg.FastTicks
 	if cfg.FaultySyncs {
 		if err := c.launcher.Do(func() (err error) { c.syncs, err = tamper.Watch(); return err }); err != nil {
 			return err

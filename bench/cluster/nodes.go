@@ -110,6 +110,7 @@ func (c *Cluster) Watch(ctx context.Context) error {
 func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
 	c.made++
 	n := &Node{Name: "n" + strconv.Itoa(c.made), HTTP: c.scheme(p.http), raft: p.raft, binary: binary, within: p.within, clocked: c.clocks, memory: c.memory, shipping: c.shipping}
+	n.ticks = c.ticks
 	n.dir, n.log = filepath.Join(c.dir, n.Name), filepath.Join(c.dir, n.Name+".log")
 	n.args = append([]string{"serve", "--name", n.Name, "--data", n.dir, "--http", p.http, "--raft", p.raft}, join...)
 	shown, err := c.certify(n.Name, p.http)

@@ -59,6 +59,7 @@ type Node struct {
 	clocked bool
 	// shipping has the variables for continuous backups.
 	shipping []string
+	ticks    FastTicks
 
 	mu     sync.Mutex
 	run    *child.Process // the last one; nil: it was never started
@@ -93,7 +94,7 @@ func (n *Node) start(l child.Launcher, binary string) (err error) {
 	}
 	cmd.Dir, cmd.SysProcAttr = n.dir, &syscall.SysProcAttr{Credential: n.as}
 	cmd.Env = append(nodeEnvironment(os.Environ()), fmt.Sprint("LOCKSTEP_MEMORY=", n.memory)) // releases would refuse a flag
-	cmd.Env = slices.Concat(cmd.Env, n.shipping, n.more)
+	cmd.Env = slices.Concat(cmd.Env, n.shipping, n.ticks.variables(), n.more)
 	start := child.Start
 	if n.clocked {
 		start = n.startClocked

@@ -9,6 +9,7 @@
 //	RunApplicationFailover   the time until a deployed application commits again on another node
 //	RunSchemaChange          the gap between commits while indexes are built or rows converted
 //	RunNewCopy               the same while a group gets another copy
+//	RunErase                 the same while the nodes erase deleted data
 //	RunTopics                shared workers while nodes are killed; appends; a backlog
 //	RunTimers                a schedule through failovers; many delayed calls; expiring rows
 //	RunFiles                 a file's rates and cost; an upload while nodes are killed

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +16,6 @@ import (
 	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
-	"lockstep/bench/report"
 	"lockstep/bench/tamper"
 	"lockstep/bench/wire"
 )
@@ -115,7 +113,8 @@ type storm struct {
 	holders  *taskHolders
 	across   *acrossTrial
 	features *featureTrial
-	deployed *deployTrial // nil: the cluster runs no deployed programs
+	erasures *erasureTrial // nil: the nodes' version has none
+	deployed *deployTrial  // nil: the cluster runs no deployed programs
 	course   *record.Course
 	faults   []stormFault // the faults to draw from
 	began    time.Time
@@ -138,6 +137,7 @@ func RunStorm(ctx context.Context, cfg StormConfig) (*Storm, error) {
 	cfg.Cluster.Schema, cfg.Cluster.Nodes, cfg.Cluster.Copies = trialSchema, stormNodes, cluster.DefaultNodes
 	cfg.Cluster.WireSeed, cfg.Cluster.Deployed = cfg.Seed, cfg.Cluster.Auth && cfg.Program != ""
 	cfg.Cluster.Ships = true
+	cfg.Cluster.FastTicks = cluster.FastTicks{Group: cfg.Cluster.Group + erasedSuffix, Speed: stormTickSpeed}
 	cfg.Cluster.BackupSettings = append(slices.Clip(cfg.Cluster.BackupSettings), cluster.BackupPrefix+"KEEP=0") // or the middle point may expire
 	cfg.Progress = load.OrDiscard(cfg.Progress)
 	cfg.OnStroke = load.OrDiscard(cfg.OnStroke)
@@ -247,6 +247,14 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if features.sql != nil {
 		clients = append(clients, features.transfer)
 	}
+	if s.erasures, err = newErasureTrial(ctx, c); err != nil {
+		return err
+	}
+	if s.erasures != nil {
+		clients, s.began = append(clients, s.erasures.work), time.Now()
+	} else {
+		result.LeftOut = append(result.LeftOut, "this version of Lockstep has no erasures")
+	}
 	var users *userTrial
 	if cfg.Cluster.Auth && features.sql != nil { // both came with one format
 		if users, err = newUserTrial(ctx, c, features.group); err != nil {
@@ -310,6 +318,14 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	}
 	result.Checks = slices.Concat(result.Checks, counters, spanning, mixed, moves, live.check())
 	result.Checks = append(result.Checks, ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
+	if s.erasures != nil {
+		cfg.Progress("checking the erasures")
+		erased, err := s.erasures.check(ctx)
+		if err != nil {
+			return err
+		}
+		result.Checks = append(result.Checks, erased...)
+	}
 	if users != nil {
 		apart, err := users.check(ctx, result.Faults["clock"] > 0)
 		if err != nil {
@@ -436,6 +452,9 @@ func (s *storm) awaitEqualCopies(ctx context.Context) error {
 // equal compares the copies of every group. It returns an error if some are still missing.
 func (s *storm) equal(ctx context.Context) error {
 	groups := append([]string{s.features.group}, s.across.groups...)
+	if s.erasures != nil {
+		groups = append(groups, s.erasures.group)
+	}
 	if s.deployed != nil {
 		groups = append(groups, s.deployed.group)
 	}
@@ -459,29 +478,4 @@ func (s *storm) equalIn(ctx context.Context, group string) error {
 		return errors.New(strings.Join(c.Anomalies, "; "))
 	}
 	return nil
-}
-
-func (c *StormConfig) record(of *record.Course) record.Run {
-	return record.New(of, &c.Cluster, c.Connections+sharedCallers, c.Seed,
-		"what it does", "transfers, while faults of all kinds come in waves", "data", record.Accounts(c.Accounts),
-		"new faults for", c.Time.String(), "a fault lasts at most", c.Longest.String())
-}
-
-// Report shows how often each fault was injected.
-func (r *Storm) Report(ctx context.Context) report.Result {
-	all := r.record.Report(ctx, "a storm", r.Checks)
-	all.Errors, all.Notes = r.Errors, r.LeftOut
-	table := report.Table{Title: "Injected faults and their effects", Columns: []string{"fault", "times"}}
-	for _, counts := range []map[string]int{r.Faults, r.Damage} {
-		for _, name := range slices.Sorted(maps.Keys(counts)) {
-			table.Rows = append(table.Rows, []any{name, float64(counts[name])})
-		}
-	}
-	all.Tables = []report.Table{table}
-	all.Figures = []report.Figure{
-		transfersFigure(r.Transfers),
-		{Name: "whole again", Unit: "s after the last fault", Value: r.Recovery},
-		{Name: "in doubt", Unit: "transfers, resolved by sending them again", Value: float64(r.Resolved)},
-	}
-	return all
 }

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"lockstep/bench/benchtest"
+	"lockstep/bench/check"
 	"lockstep/bench/cluster"
 	"lockstep/bench/internal/runtest"
 )
@@ -79,6 +81,9 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 	}
 	if result.Shared == 0 || result.Shared >= result.Transfers || result.Batches == 0 {
 		t.Errorf("%d of %d transfers went through the shared clients, in %d batches", result.Shared, result.Transfers, result.Batches)
+	}
+	if !slices.ContainsFunc(result.Checks, func(c check.Result) bool { return c.Name == "erased_values_gone" }) {
+		t.Errorf("nothing was erased: %q", result.LeftOut)
 	}
 	if last := result.Checks[len(result.Checks)-1]; last.Name != "backup_restored" {
 		t.Errorf("the backup wasn't restored: %q", result.LeftOut)

@@ -8,6 +8,7 @@
 //	bench failover     the gap that clients see during a fault
 //	bench schema       a schema change under load
 //	bench copy         a new replica under load
+//	bench erase        an erasure under load
 //	bench topics       topics, and deliveries while nodes are killed
 //	bench timers       a schedule through failovers, delayed calls and expiring rows
 //	bench files        uploads and downloads, and an upload while nodes are killed

@@ -143,3 +143,35 @@ copy has caught up and votes, and the throughput during that time.`,
 	f.DurationVar(&cfg.Before, "before", 10*time.Second, "measured time without the copy")
 	return cmd
 }
+
+func (a *app) eraseCommand() *cobra.Command {
+	var (
+		c   common
+		cfg speed.EraseConfig
+	)
+	cmd := &cobra.Command{
+		Use:   "erase",
+		Short: "Measure erasing a large group under load",
+		Long: `Fill a group of three copies with records of 1 kB, delete one, and erase it while clients
+read and update the others (YCSB's mix A). Measure the time in which the nodes rewrite their
+copies and clean their logs, and the throughput during that time. The deleted record must
+then be in no node's files.
+
+An erasure first waits for the change feed and for ids. bench shortens that wait to seconds,
+and measures the usual throughput during it.`,
+		Example: `  bench erase
+  bench erase --records 100000 --connections 16 -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg.Cluster, cfg.Seed = c.cluster, c.seed
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunErase)
+		},
+	}
+	c.flags(cmd, false)
+	c.outFlag(cmd)
+	f := cmd.Flags()
+	f.IntVar(&cfg.Records, "records", 1_000_000, "number of records, 1 kB each")
+	f.IntVar(&cfg.Connections, "connections", 64, "connections, one request at a time on each")
+	f.DurationVar(&cfg.Before, "before", 10*time.Second, "measured time before the nodes begin")
+	return cmd
+}

@@ -76,7 +76,8 @@ Exit codes: 0 all checks pass, 1 a check or the run failed, 2 wrong usage.`,
 		a.throughputCommand(), a.failoverCommand(), a.applicationCommand(), a.schemaCommand(),
 		a.chaosCommand(), a.stormCommand(), a.networkCommand(), a.sitesCommand(), a.backupCommand(), a.movesCommand(),
 		a.mirrorCommand(), a.dayCommand(), a.upgradeCommand(), a.mixedCommand(), a.scalingCommand(), a.idleCommand(),
-		a.topicsCommand(), a.timersCommand(), a.filesCommand(), a.copyCommand(), a.overloadCommand(), a.compareCommand(), a.reportCommand(),
+		a.topicsCommand(), a.timersCommand(), a.filesCommand(), a.copyCommand(), a.eraseCommand(),
+		a.overloadCommand(), a.compareCommand(), a.reportCommand(),
 	)
 	return root
 }

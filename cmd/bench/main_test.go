@@ -49,6 +49,7 @@ func TestUsage(t *testing.T) {
 		{"moves --groups 0 --many 0", exitUsage, "one above 0"},
 		{"moves --connections 8", exitUsage, "each of the 16 groups needs one"},
 		{"backup --data much", exitUsage, "--data"},
+		{"erase --before 1h", exitUsage, "must be at most 10m"},
 		{"report nowhere", exitUsage, "reading the result nowhere"},
 		{"throughput --workload certify --rate 9", exitUsage, "--rate does not apply to certify"},
 		{"throughput --workload certify --client go", exitUsage, "--client does not apply to certify"},

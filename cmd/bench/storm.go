@@ -27,7 +27,8 @@ completes too few operations fails. Other clients send transactions across three
 which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
 clients use topics, timers, files, imports and SQL while schema changes convert its rows.
 With --auth, a deployed application commits in a fifth group, while good and broken
-versions of it roll out. With --mirror, a mirror follows the fourth group.
+versions of it roll out. With --mirror, a mirror follows the fourth group. One more group
+is erased again and again, and its deleted values must be in no node's files.
 The nodes ship their logs throughout. At the end, the backup is restored into a new node.
 
 The transfers come from --connections, and from 38 callers that share Go clients, which

@@ -1,0 +1,36 @@
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"lockstep/router/api"
+	"lockstep/txlog/child"
+)
+
+func TestADeletedValueOnADiskFailsTheCheck(t *testing.T) {
+	n := &Node{Name: "n1", dir: t.TempDir()}
+	c := &Cluster{nodes: []*Node{n}, launcher: child.NewLauncher()}
+	defer c.launcher.Close()
+	for _, one := range []struct {
+		file    string
+		remains api.Remainder
+		ok      bool
+	}{
+		{file: "kept", ok: true},
+		{file: "nothing"},
+		{file: "kept deleted"},
+		{file: "kept deleted", remains: api.Remainder{Kind: api.RemainsSetAside, Node: "n1"}, ok: true},
+		{file: "kept deleted", remains: api.Remainder{Kind: api.RemainsSetAside, Node: "n2"}},
+		{file: "kept deleted", remains: api.Remainder{Kind: api.RemainsInBackups, Node: "n1"}},
+	} {
+		if err := os.WriteFile(filepath.Join(n.dir, "table"), []byte(one.file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, err := c.CheckErased(api.Erasure{Remains: []api.Remainder{one.remains}}, []string{"deleted"}, "kept")
+		if err != nil || got.OK != one.ok {
+			t.Errorf("%+v gives %+v, %v", one, got, err)
+		}
+	}
+}
