@@ -14,7 +14,7 @@ const searchTime = 10 * time.Minute
 
 var plantedRuns = flag.Bool("planted", false, "build the test with planted bugs, and expect it to find each")
 
-// plants are bugs that show only after a recovery, a failover or a restore. Each must break its own promise.
+// plants are bugs that show only after a recovery, a failover, a restore or an erasure. Each must break its own promise.
 var plants = []struct {
 	planted.Bug
 	finding string
@@ -44,6 +44,11 @@ var plants = []struct {
 		Was: "w.reached, w.full = p.Reached(), full",
 		Is:  `w.reached, w.full = p.Reached(), full; if planted == "point" && !w.reached.IsZero() { w.reached = w.reached.Add(time.Second) }`,
 	}, "lost without a word: "},
+	{planted.Bug{ // A node confirms an erasure without cleaning the files of its logs.
+		Name: "scrub", File: "router/node/internal/erasure/clean.go",
+		Was: "err := k.Replicas.Logs().Scrub(ctx); err != nil",
+		Is:  `err := func() error { if planted == "scrub" { return nil }; return k.Replicas.Logs().Scrub(ctx) }(); err != nil`,
+	}, "not erased: "},
 }
 
 func plantAll(t *testing.T) string {
