@@ -3165,6 +3165,7 @@ components:
         status: {type: string, enum: [pending, retrying, failed]}
         procedure: {type: string}
         schedule: {type: string, description: 'The schedule that has set a row aside. `params` then has the key of that row.'}
+        params_hidden: {type: boolean, description: 'Whether the node has withheld the params. It is present if they have the text `(hidden)`.'}
         params: {type: object, additionalProperties: true}
         due: {type: string, format: date-time}
         attempts: {type: integer, format: int64, description: 'How many attempts it gets'}

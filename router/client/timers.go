@@ -110,6 +110,8 @@ type DelayedCall struct {
 	Due       time.Time          `json:"due"`
 	Attempts  int                `json:"attempts"` // how many it gets
 	Revision  uint64             `json:"revision"` // of the transaction that asked for it
+	// ParamsHidden says whether the text "(hidden)" stands for the params. It is nil without that text, and from earlier nodes.
+	ParamsHidden *bool `json:"params_hidden,omitempty"`
 	CallAttempts
 
 	Raw stdjson.RawMessage `json:"-"` // nil within a list

@@ -41,6 +41,9 @@ type restorer struct {
 func Restore(ctx context.Context, c *client.Client, o Options, e Extent) (*Summary, error) {
 	r := &restorer{job: newJob(c, o), Extent: e, cl: c, summary: &Summary{Tables: []*Report{}, LeftOut: []string{}}}
 	r.bounded = o.DeleteExtra || e.Calls != "" || e.Files != ""
+	if err := r.checkSeesAll(ctx); err != nil {
+		return nil, err
+	}
 	if err := r.checkCalls(ctx); err != nil {
 		return nil, fmt.Errorf("--calls: %w", err)
 	}

@@ -1,6 +1,7 @@
 package timers
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -91,10 +92,12 @@ type delayedStatus struct {
 	Procedure string          `json:"procedure"`
 	Schedule  string          `json:"schedule,omitempty"`
 	Params    json.RawMessage `json:"params"`
-	Due       string          `json:"due"`
-	Attempts  int             `json:"attempts"`
-	Revision  uint64          `json:"revision"`
-	Stored    []byte          `json:"stored,omitempty"`
+	// ParamsHidden tells hidden params from a caller's own text that looks like them.
+	ParamsHidden *bool  `json:"params_hidden,omitempty"`
+	Due          string `json:"due"`
+	Attempts     int    `json:"attempts"`
+	Revision     uint64 `json:"revision"`
+	Stored       []byte `json:"stored,omitempty"`
 	attemptsStatus
 }
 
@@ -311,6 +314,9 @@ func describeCall(rq *router.Request, r reader, d *timer.Delayed) delayedStatus 
 		ID: d.ID, Status: stateOfAttempts(&d.Attempts), Procedure: d.Procedure, Params: r.params(d.Params),
 		Due: string(outcome.AppendTime(nil, d.DueMillis)), Attempts: d.Retry.Attempts, Revision: d.Revision,
 		attemptsStatus: describeAttempts(rq, r, d.Procedure, d.Revision, &d.Attempts),
+	}
+	if bytes.Contains(out.Params, []byte(hiddenText)) {
+		out.ParamsHidden = new(!r.readsAll)
 	}
 	if d.Row != nil {
 		out.Schedule = d.Row.Schedule

@@ -79,7 +79,7 @@ func (c *Calls) Matches(d *client.DelayedCall) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("reading its params: %w", err)
 	}
-	if c.readsParams && areHidden(params) {
+	if c.readsParams && HasHiddenParams(d) {
 		return false, ErrHidden
 	}
 	matches, err := c.evaluate(d, params)
@@ -125,6 +125,9 @@ func (c *Calls) evaluate(d *client.DelayedCall, params value.Value) (bool, error
 
 // HasHiddenParams reports whether the node has withheld the values of a call's params.
 func HasHiddenParams(d *client.DelayedCall) bool {
+	if d.ParamsHidden != nil {
+		return *d.ParamsHidden
+	}
 	params, err := value.FromJSON(d.Params)
 	return err == nil && areHidden(params)
 }

@@ -56,6 +56,9 @@ func TestHiddenParamsSelectNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err := calls.Matches(&client.DelayedCall{Params: []byte(`{"clinic":"(hidden)"}`), ParamsHidden: new(false)}); err != nil {
+		t.Errorf("a tenant's own text: %v", err)
+	}
 	matches, err := calls.Matches(&client.DelayedCall{Params: []byte(`{"clinic":"(hidden)"}`)})
 	if matches || !errors.Is(err, ErrHidden) {
 		t.Errorf("got %v, %v", matches, err)
