@@ -12,7 +12,7 @@
 //  2. Nothing acknowledged is lost, unless a command or the status has announced it.
 //  3. What was lost can be salvaged, unless a disk was lost too.
 //  4. The cluster is healthy again, with all copies and no move left. Every life ends with a restore of its backup.
-//  5. Every erasure ends. No node then has the deleted value, unless the status says so or a restore has followed.
+//  5. Every erasure ends. No node then has the deleted value, unless the status names its set-aside data.
 //
 // A seed repeats the choices, but not the order in which goroutines run. So the log of a failed life is kept.
 // Its lines that begin with ## tell the story, and the others are the nodes' own.

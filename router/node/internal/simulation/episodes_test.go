@@ -173,7 +173,6 @@ func (l *life) loseEverything() {
 	}
 	l.history.lostDisks = true
 	l.history.restoredPoint = backup.Point
-	l.eraser.lostAt = time.Now()
 	l.found()
 	l.amidFewFaults(func() { l.operator.insist("cluster restore " + backup.Folder) })
 	l.operator.until("the restored groups have their copies", l.operator.addRestoredCopies)

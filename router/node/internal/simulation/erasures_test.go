@@ -39,8 +39,6 @@ type eraser struct {
 	choices dice
 	speed   int
 	secrets map[string]*secret // by group
-	// lostAt is when the cluster was last lost. The backup of an erasure that was done by then may begin before that erasure.
-	lostAt time.Time
 }
 
 // secret is a value that a group has had and deleted.
@@ -190,14 +188,11 @@ func (e *eraser) erasure(group string, mark uint64) (status api.Erasure, err err
 	return status, err
 }
 
-// checkGone searches all nodes for the secret of a group whose erasure is done.
+// checkGone searches all nodes for the secret of a group whose erasure is done. A restore is no excuse,
+// because the operator restores only the newest point.
 func (e *eraser) checkGone(group string, status api.Erasure) {
 	s := e.secrets[group]
 	if s == nil {
-		return
-	}
-	if status.Finished.Before(e.lostAt) {
-		e.tell("the secret of %s may be back, because a restore followed its erasure", group)
 		return
 	}
 	for _, m := range e.machinesThatAre(inService) {
