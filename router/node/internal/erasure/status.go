@@ -65,6 +65,10 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 	if err != nil {
 		return api.Erasure{}, err
 	}
+	// One step is usually enough, so the answer can say what the erasure waits for. Otherwise the primary goes on.
+	if _, step, _ := nextStep(c); step != nil {
+		_, _ = c.Operate(ctx, *step)
+	}
 	return s.describe(ctx, c, o.Revision)
 }
 
@@ -154,6 +158,9 @@ func describeState(ctx context.Context, view *partition.View, revision uint64) (
 		out.Status = api.ErasureWaiting
 		if _, out.WaitsFor, err = view.NextErasureStep(); err != nil {
 			return out, e, err
+		}
+		if len(out.WaitsFor) == 0 {
+			out.WaitsFor = []string{"the clearing of old values"}
 		}
 	}
 	inState, err := view.ErasureLeftovers(e, ctx.Done())
