@@ -239,7 +239,7 @@ func (p *plantation) plantInCluster() {
 	n1.must("DELETE", bankCopies+"/n5", "")
 	n1.untilKinds("bank", "n1 n2 n3 (n4)")
 
-	for _, group := range []string{"gone", "shop"} {
+	for _, group := range []string{"gone", "shop", "depot"} {
 		n1.must("POST", "/v1/groups", fmt.Sprintf(`{"name": %q, "nodes": ["n5"]}`, group))
 		n1.must("PUT", "/v1/groups/"+group+"/schema", erasedSchema)
 	}
@@ -247,10 +247,10 @@ func (p *plantation) plantInCluster() {
 	n1.must("POST", "/v1/groups/gone/transactions", fmt.Sprintf("{"+look+"}", p.plantIn("n5/raft/", "a deleted group's log")))
 	n1.must("DELETE", "/v1/groups/gone", "")
 
-	// Each group coordinates once. The other one has a receipt with all parts.
-	const across = `{"id": %q, "parts": [{"group": "bank", "steps": [], "return": "'%s'"}, {"group": "shop", "steps": []}]}`
-	p.must("POST", "/transactions", across, "led by bank", p.plant("a coordinator's record", api.RemainsCoordinated))
-	ledByShop := fmt.Sprintf(across, p.plant("a receipt", api.RemainsCoordinated), p.plant("another coordinator's record", api.RemainsCoordinated))
+	// The depot coordinates nothing, but its receipt has all parts too.
+	const across = `{"id": %q, "parts": [{"group": "bank", "steps": [], "return": "'%s'"}, {"group": %q, "steps": []}]}`
+	p.must("POST", "/transactions", across, "led by bank", p.plant("a coordinator's record", api.RemainsCoordinated), "depot")
+	ledByShop := fmt.Sprintf(across, p.plant("a receipt", api.RemainsCoordinated), p.plant("another coordinator's record", api.RemainsCoordinated), "shop")
 	n1.must("POST", "/v1/groups/shop/transactions", ledByShop)
 }
 

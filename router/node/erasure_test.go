@@ -141,7 +141,9 @@ func testErasureWithAnAbsentNode(t *testing.T) {
 	p.begin()
 	p.passFilesHour()
 	lacks := func(names ...string) func(api.Erasure) bool {
-		return func(e api.Erasure) bool { return e.Status == api.ErasureCleaning && slices.Equal(unconfirmed(e), names) }
+		return func(e api.Erasure) bool {
+			return e.Status == api.ErasureCleaning && slices.Equal(unconfirmed(e), names)
+		}
 	}
 	e := n1.untilErasure("lacks two nodes", lacks("n2", "n5"))
 	for _, name := range unconfirmed(e) {
