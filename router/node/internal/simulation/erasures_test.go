@@ -29,6 +29,8 @@ const (
 	waitsForFeed   = "the change feed"
 )
 
+const writeRow = "insert into writes (id, times) values (?, 0) on conflict (id) do update set times = 0"
+
 // tickSpeeds has the Overrides.TickSpeed of lives. Those with 0 don't erase.
 var tickSpeeds = []int{0, 0, 150, 400}
 
@@ -70,6 +72,8 @@ func (e *eraser) beforeEpisode() {
 		s.mark = begun.Revision
 		e.until("the erasure waits only for the feed", func() error { return e.waitsOnlyForFeed(group) })
 		e.keepIDs(group, longRetention)
+		// A restore ends at a revision, and ticks have none. Without a later one, the ids would return for longRetention.
+		e.execute(group, writeRow, "after the ids")
 	}
 	e.heal() // the backup has the erasures now, so no episode may lose them
 	e.pause(lead)
@@ -81,14 +85,8 @@ func (e *eraser) plant(group string) *secret {
 		e.secrets[group] = &secret{value: fmt.Sprintf("%016x%016x", e.choices.Uint64(), e.choices.Uint64())}
 	}
 	s := e.secrets[group]
-	for _, sql := range []string{"insert into writes (id, times) values (?, 0) on conflict (id) do nothing", "delete from writes where id = ?"} {
-		e.until("a secret is planted", func() error {
-			return e.request(func(ctx context.Context, c *client.Client) error {
-				_, err := c.Execute(ctx, group, []client.Statement{{SQL: sql, Params: []any{s.value}}}, "")
-				return err
-			})
-		})
-	}
+	e.execute(group, writeRow, s.value)
+	e.execute(group, "delete from writes where id = ?", s.value)
 	hasIt := func(m *machine) bool {
 		files, err := m.filesWith(s.value)
 		e.must(err)
@@ -98,6 +96,16 @@ func (e *eraser) plant(group string) *secret {
 		e.must(fmt.Errorf("the search doesn't find the secret of %s before its erasure", group))
 	}
 	return s
+}
+
+// execute runs a statement that can be repeated.
+func (e *eraser) execute(group, sql, id string) {
+	e.until("a statement commits", func() error {
+		return e.request(func(ctx context.Context, c *client.Client) error {
+			_, err := c.Execute(ctx, group, []client.Statement{{SQL: sql, Params: []any{id}}}, "")
+			return err
+		})
+	})
 }
 
 // endEarlier lets a group's ids end, and with them the erasures that began amid faults.
