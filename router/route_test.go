@@ -132,7 +132,7 @@ func checksOf(s *Server, verb, path string) (words []string) {
 
 // servingOf finds out by requests where a method is served, and how large its body may be.
 func servingOf(t *testing.T, ln *fasthttputil.InmemoryListener, verb, path string) (words []string) {
-	if strings.HasSuffix(path, "/bank/restore") {
+	if strings.HasSuffix(strings.TrimSuffix(path, "/no-history"), "/bank/restore") {
 		return nil // it would wait for the whole body
 	}
 	if _, _, body := probe(t, ln, verb, path, 1<<40); strings.Contains(body, "too_large") {

@@ -12,8 +12,10 @@ type Erasure struct {
 	Began          time.Time `json:"began,omitzero"`
 	Due            time.Time `json:"due,omitzero"`
 	Finished       time.Time `json:"finished,omitzero"`
-	Overdue        bool      `json:"overdue,omitempty"`
-	WaitsFor       []string  `json:"waits_for,omitempty"`
+	// Next is set if no erasure covers the revision yet, and erase_every will begin one.
+	Next     time.Time `json:"next,omitzero"`
+	Overdue  bool      `json:"overdue,omitempty"`
+	WaitsFor []string  `json:"waits_for,omitempty"`
 
 	Nodes   []NodeErasure `json:"nodes"`
 	Remains []Remainder   `json:"remains"`

@@ -43,6 +43,11 @@ func testErasuresRepeatUnlessTheGroupIsIdle(t *testing.T) {
 	}
 
 	deleteRow("a row of the first day")
+	var planned api.Erasure
+	n1.send("GET", "/v1/groups/bank/erasure?revision=1000000", "").is(200).into(&planned)
+	if wait := planned.Next.Sub(last.Began); planned.Status != api.ErasureNone || wait != 24*time.Hour {
+		t.Errorf("before the next erasure: %+v", planned)
+	}
 	p.clock.off.Add(int64(23 * time.Hour))
 	wantNoNewOne("before its time")
 	p.clock.off.Add(int64(time.Hour))

@@ -277,6 +277,11 @@ func testErasureAcrossARecovery(t *testing.T) {
 	n1.rebuild("bank")
 	n1.erasureIs(api.ErasureWaiting)
 	n2.start()
+	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n2"}`)
+	n1.until("n2 votes again", func(g api.GroupStatus) bool { return len(g.Partitions) == 2 && g.Partitions[1].Votes })
+	n2.crash()
+	n1.rebuild("bank") // the catalog now names another log as the source
+	n2.start()
 	p.passFilesHour()
 	p.finish()
 }

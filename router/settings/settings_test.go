@@ -48,7 +48,7 @@ func TestSettingsAreMerged(t *testing.T) {
 	}
 	s, _ := settings.Parse(now)
 	all, err := json.Marshal(s)
-	want := `{"file_folders":{},"file_quota":"100GiB","heal_after":"10m","heartbeat":"100ms","heartbeat_retries":3,"heartbeat_timeout":"300ms","key_retention":"48h","last_copy":"serve",` +
+	want := `{"erase_every":"never","file_folders":{},"file_quota":"100GiB","heal_after":"10m","heartbeat":"100ms","heartbeat_retries":3,"heartbeat_timeout":"300ms","key_retention":"48h","last_copy":"serve",` +
 		`"moves":"manual","replace_after":"1m","timers_per_second":20000,"update_windows":[{"deny":"updates","from":"22:00","to":"02:00","days":"sat"}]}`
 	if err != nil || string(all) != want {
 		t.Errorf("shown as %s (%v), want %s", all, err, want)

@@ -67,6 +67,22 @@ func (c *Catalog) RecoveriesOf(g Group) (out []api.Recovered) {
 	return out
 }
 
+// RecoveredOn returns the node whose copy of a former shard the group was rebuilt from. It is empty after a failover,
+// which may have used the copy of an even older shard.
+func (c *Catalog) RecoveredOn(g Group, former uint64) (node string) {
+	if g.Origin == nil || !slices.Contains(g.Origin.Formers, former) {
+		return ""
+	}
+	shards := append(slices.Clone(g.Origin.Formers), g.Shard)
+	next := shards[slices.Index(shards, former)+1]
+	for _, r := range c.Recoveries {
+		if r.Group == g.Name && r.shard == next && r.Failover == "" {
+			return r.Node
+		}
+	}
+	return ""
+}
+
 // KeptAfter returns the revisions from which a group was rebuilt after an incarnation. Restores
 // of single groups don't count.
 func (c *Catalog) KeptAfter(g Group, incarnation uint64) (revisions []uint64) {

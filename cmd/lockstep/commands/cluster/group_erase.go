@@ -83,6 +83,9 @@ func showErasure(w io.Writer, e *api.Erasure, withNodes bool) error {
 	default:
 		fmt.Fprintf(w, "%s erases what was deleted up to revision %d, by %s.\n", group, e.Revision, e.Due.Format(time.RFC3339))
 	}
+	if !e.Next.IsZero() {
+		fmt.Fprintf(w, "Otherwise erase_every begins one at about %s.\n", e.Next.Format(time.RFC3339))
+	}
 	if e.Overdue {
 		fmt.Fprintln(w, "That is overdue.")
 	}

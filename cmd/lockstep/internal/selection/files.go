@@ -41,6 +41,9 @@ func (p Prefix) Files(ctx context.Context, files *client.Files, o client.ReadOpt
 
 // LeftOut names what Files lacks, although it may belong to the folder's tenant.
 func (p Prefix) LeftOut(ctx context.Context, files *client.Files) (texts []string, err error) {
+	if strings.ContainsAny(string(p), "*?") {
+		texts = append(texts, "whatever you have meant by * or ?, because a prefix has no patterns")
+	}
 	namesake := strings.TrimSuffix(string(p), "/")
 	_, err = files.Stat(ctx, namesake)
 	switch {

@@ -231,8 +231,9 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 // A recovery leaves one on its source, and the rebuilt group has all of that. Any other may have commits that the group lacks.
 func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 	cat, logs := k.Catalog.Current(), k.Replicas.Logs()
+	g, _ := cat.Group(q.Group)
 	var source datadir.ReplicaID
-	if g, _ := cat.Group(q.Group); g.Origin != nil && g.Origin.NodeID == k.Self.ID {
+	if g.Origin != nil && g.Origin.NodeID == k.Self.ID {
 		source = datadir.ReplicaID{Shard: g.Origin.Shard, Replica: g.Origin.Replica}
 	}
 	for _, shard := range k.shardsOf(q) {
@@ -246,9 +247,10 @@ func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 		}
 		for _, id := range replicas {
 			r := datadir.ReplicaID{Shard: shard, Replica: id}
+			wasSource := len(replicas) == 1 && cat.RecoveredOn(g, shard) == k.Self.Config.Name
 			switch {
 			case k.Dir.Has(shard, id), slices.Contains(aside, r):
-			case r == source && !k.Replicas.IsSeed(cat, r):
+			case (r == source || wasSource) && !k.Replicas.IsSeed(cat, r):
 				if err := logs.RemoveData(ctx, shard, id); err != nil {
 					return fmt.Errorf("removing the log from before the group's recovery: %w", err)
 				}

@@ -16,7 +16,7 @@
 // # How it meets the rest
 //
 // It covers all tenants, and its status shows no values. A barrier or a paused cluster holds the primary's steps.
-// A fork has no erasures, and a restored or recovered group continues those of its state.
+// A fork or a group that is restored by itself has no erasures. A recovered group, and those of a restored cluster, continue theirs.
 //
 // # What it never does
 //
