@@ -3324,7 +3324,7 @@ components:
         began: {type: string, format: date-time}
         due: {type: string, format: date-time, description: When it is done at the latest if all nodes work}
         finished: {type: string, format: date-time}
-        next: {type: string, format: date-time, description: 'When erase_every begins one, if none covers the revision yet'}
+        next: {type: string, format: date-time, description: 'From when on erase_every begins one, if none covers the revision yet. An idle group waits for a write'}
         overdue: {type: boolean}
         waits_for: {type: array, items: {type: string}, description: What the oldest waiting erasure waits for}
         nodes: {type: array, items: {$ref: '#/components/schemas/NodeErasure'}}

@@ -19,7 +19,7 @@ type singleFlag struct {
 
 func (f singleFlag) Set(text string) error {
 	if f.flag.Changed && text != f.String() {
-		return errors.New("it is given twice: join conditions with && or ||, or run the command once for each")
+		return errors.New("it is given twice: give one folder, or one expression that joins the conditions with && or ||")
 	}
 	return f.Value.Set(text)
 }

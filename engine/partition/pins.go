@@ -121,15 +121,6 @@ func (ps *pins) drop(p *pin) {
 	p.shared.release()
 }
 
-// dropIdle drops the pins that no view uses.
-func (ps *pins) dropIdle() {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	for len(ps.idle) > 0 {
-		ps.drop(ps.idle[0])
-	}
-}
-
 // dropRewritten drops the pins for which a Rewrite no longer waits.
 func (ps *pins) dropRewritten() {
 	ps.mu.Lock()

@@ -13,8 +13,7 @@ import (
 //
 // Views from before the switch get a minute to end. Pinned views, frozen states, snapshots for other replicas
 // and content digests get an hour. Rewrite waits for them, and afterwards they fail with store.ErrRewritten.
-// Pins that are idle at the switch go at once. The others expire as usual, so that an export can go on with
-// its next table.
+// Idle pins expire as usual, so that an export can go on with its next table.
 //
 // Close and RecoverFromSnapshot cancel it. After an error it can be repeated: see store.Store.Rewrite.
 // progress may be nil, and must not block.
@@ -43,7 +42,6 @@ func (p *Partition) rewrite(stop <-chan struct{}, progress func(doneBytes, allBy
 		Switched: func() {
 			dropErr = p.dropRows()
 			earlier = p.views.renew()
-			p.pins.dropIdle()
 		},
 		InUse: func() store.Readers { return earlier.readers() },
 		Release: func() {

@@ -94,7 +94,7 @@ func TestARewriteDropsLayersPinsAndRows(t *testing.T) {
 		}
 		began := time.Now()
 		l.check(l.Rewrite(nil, nil))
-		if took := time.Since(began); took > time.Second {
+		if took := time.Since(began); took > pinIdleTime+time.Second {
 			t.Errorf("it waited %v without readers", took)
 		}
 		if len(l.folders()) != 1 || len(l.pins.byRevision) != 0 || l.cached.Load() > cached/4 {
@@ -214,7 +214,11 @@ func TestAnExportGoesOnAcrossARewrite(t *testing.T) {
 		if _, compacted := errors.AsType[*engine.CompactedError](l.refusal(revision)); !compacted {
 			t.Fatal("the feed still has the revision")
 		}
+		table.Close() // it is between two tables at the switch
 		done := l.beginRewrite()
+		<-time.After(pinIdleTime / 2)
+		table, err = l.PinnedView(revision, keepGoing)
+		l.check(err)
 		for range 3 {
 			<-time.After(15 * time.Minute)
 			if got := l.describe(table); got != want {

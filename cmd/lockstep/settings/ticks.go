@@ -8,7 +8,7 @@ import (
 )
 
 // FastTicksVariable is for bench and tests only, which can't wait hours for an erasure. GROUP:SPEED lets that group's
-// feed, ids and drops end so many times sooner, which breaks their promises. It is no setting, so that no help lists it,
+// feed and ids end so many times sooner, which breaks their promises. It is no setting, so that no help lists it,
 // and no file or flag can turn it on.
 const FastTicksVariable = "LOCKSTEP_UNSAFE_TEST_FAST_TICKS"
 
@@ -35,6 +35,6 @@ func (c *Config) FastTicksWarning() string {
 	if o.TickGroup == "" {
 		return ""
 	}
-	return "the ids, the feed and the drops of " + o.TickGroup + " end " + strconv.Itoa(o.TickSpeed) +
+	return "the ids and the feed of " + o.TickGroup + " end " + strconv.Itoa(o.TickSpeed) +
 		" times too soon, so a retry may run twice: unset " + FastTicksVariable + ", which is only for tests"
 }

@@ -126,16 +126,20 @@ func (r *restorer) copyCall(ctx context.Context, id string) error {
 		result, o.Replaces = Overwritten, present.Revision
 	}
 	key, wasRestored, err := r.nextKey(ctx, wanted)
+	if errors.Is(err, errOftenRefused) {
+		r.note(r.summary.Calls, id, Refused, err.Error())
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	o.Key = key
+	o.Key, o.Overdue = key, r.Overdue && !wasRestored // the group's clock may be ahead of ours
 	if r.Overdue && isOverdue(wanted) {
 		if wasRestored {
 			r.note(r.summary.Calls, id, Skipped, "it is overdue, and an earlier run has restored it")
 			return nil
 		}
-		o.Overdue, detail = true, "overdue: it is made at once, and may have been made in "+r.Target+" before"
+		detail = "overdue: it is made at once, and may have been made in "+r.Target+" before"
 	}
 	if r.DryRun {
 		r.warnOfOtherProcedure(wanted.Procedure)
@@ -173,6 +177,8 @@ func (r *restorer) overdueText() string {
 	return "it is overdue, and may have been made in " + r.Target + " already; --overdue makes it at once"
 }
 
+var errOftenRefused = fmt.Errorf("the target has refused it %d times; call its procedure yourself", maxKeys)
+
 // nextKey returns the id of the transaction that restores a call, and whether an earlier one has committed.
 // A call is gone once it is made, so only the recorded outcome keeps a later run from making it twice.
 // That is also true of a call that wasn't overdue yet when it was restored.
@@ -197,7 +203,7 @@ func (r *restorer) nextKey(ctx context.Context, c *client.StoredCall) (key strin
 	if wasRestored { // that is on record, so any key will do
 		return "", true, nil
 	}
-	return "", false, fmt.Errorf("%s has refused the call %q %d times; leave it out with --calls, and call its procedure yourself", r.Target, c.ID, maxKeys)
+	return "", false, errOftenRefused
 }
 
 // warnOfOtherProcedure is for a dry run, which can't ask the target whether a call fits.

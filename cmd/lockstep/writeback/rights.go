@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"lockstep/engine/access"
 )
@@ -28,10 +29,10 @@ func (r *restorer) checkSeesAll(ctx context.Context) error {
 		return nil
 	}
 	for _, has := range auth.Caller.Roles {
-		for _, enough := range []string{access.Reader, access.Writer, access.Admin} {
-			if has == enough || has == enough+"@"+r.Source {
-				return nil
-			}
+		role, pattern, isLimited := strings.Cut(has, "@")
+		readsAll := role == access.Reader || role == access.Writer || role == access.Admin
+		if readsAll && (!isLimited || access.Covers(pattern, r.Source)) {
+			return nil
 		}
 	}
 	return fmt.Errorf("--delete-extra would delete whatever your role hides in %[1]s: use a token with the role reader@%[1]s", r.Source)

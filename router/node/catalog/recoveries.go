@@ -18,6 +18,8 @@ type Recovery struct {
 	Group string
 	shard uint64 // the group's new shard
 	Token string // the plan's token
+	// The group was rebuilt from this replica. They are 0 if that isn't known.
+	sourceShard, sourceReplica uint64
 	// incarnation is the group's new incarnation.
 	incarnation uint64
 	// lostUntil is set if the recovery may have lost more than a million revisions.
@@ -34,12 +36,14 @@ type Recovery struct {
 func (c *Catalog) addRecovery(row value.Value) error {
 	r := Recovery{Group: Text(row, "group"), shard: uint64(Number(row, "shard"))}
 	var plan struct {
-		Token       string        `json:"token"`
-		Incarnation uint64        `json:"incarnation"` // set for a restore; otherwise the previous one plus 1
-		LostUntil   uint64        `json:"lost_until"`
-		Continues   bool          `json:"continues"`
-		Saved       *api.SavedLog `json:"saved"`
-		Unapplied   uint64        `json:"unapplied"`
+		Token         string        `json:"token"`
+		Incarnation   uint64        `json:"incarnation"` // set for a restore; otherwise the previous one plus 1
+		LostUntil     uint64        `json:"lost_until"`
+		Continues     bool          `json:"continues"`
+		Saved         *api.SavedLog `json:"saved"`
+		Unapplied     uint64        `json:"unapplied"`
+		SourceShard   uint64        `json:"source_shard"`
+		SourceReplica uint64        `json:"source_replica"`
 		api.Recovered
 	}
 	// Skip unreadable parts of the plan, because the rest of the record is still useful.
@@ -49,6 +53,7 @@ func (c *Catalog) addRecovery(row value.Value) error {
 		r.incarnation = c.LastIncarnation(r.Group) + 1
 	}
 	r.Saved, r.Unapplied = plan.Saved, plan.Unapplied
+	r.sourceShard, r.sourceReplica = plan.SourceShard, plan.SourceReplica
 	at := Field(row, "time")
 	r.Time, r.By = time.Unix(at.Seconds(), 0).UTC(), Text(row, "by")
 	c.Recoveries = append(c.Recoveries, r)
@@ -67,20 +72,9 @@ func (c *Catalog) RecoveriesOf(g Group) (out []api.Recovered) {
 	return out
 }
 
-// RecoveredOn returns the node whose copy of a former shard the group was rebuilt from. It is empty after a failover,
-// which may have used the copy of an even older shard.
-func (c *Catalog) RecoveredOn(g Group, former uint64) (node string) {
-	if g.Origin == nil || !slices.Contains(g.Origin.Formers, former) {
-		return ""
-	}
-	shards := append(slices.Clone(g.Origin.Formers), g.Shard)
-	next := shards[slices.Index(shards, former)+1]
-	for _, r := range c.Recoveries {
-		if r.Group == g.Name && r.shard == next && r.Failover == "" {
-			return r.Node
-		}
-	}
-	return ""
+// WasSource reports whether a group was rebuilt from a replica. The records of earlier releases don't say that.
+func (c *Catalog) WasSource(shard, replica uint64) bool {
+	return slices.ContainsFunc(c.Recoveries, func(r Recovery) bool { return r.sourceShard == shard && r.sourceReplica == replica })
 }
 
 // KeptAfter returns the revisions from which a group was rebuilt after an incarnation. Restores

@@ -65,3 +65,11 @@ type Overrides struct {
 	// exist.
 	Language func() (*lang.Env, error)
 }
+
+// SpeedOf returns how many times faster a group's ticks and erasures are. It is 1, except in tests.
+func (o *Overrides) SpeedOf(group string) time.Duration {
+	if o.TickGroup != "" && o.TickGroup != group {
+		return 1
+	}
+	return time.Duration(max(o.TickSpeed, 1))
+}

@@ -93,7 +93,7 @@ func (rc *Reconciler) take(ctx context.Context, ro *round, f *former.Facts, step
 	return rc.remove(ctx, step)
 }
 
-// remove is the only function that deletes the log or the state of a former copy.
+// remove is the only function that deletes the log or the state of a former copy. An erasure also deletes the log that a recovery has left on its source.
 func (rc *Reconciler) remove(ctx context.Context, step former.Step) error {
 	r := step.To
 	switch step.Do {

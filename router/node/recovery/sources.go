@@ -41,7 +41,9 @@ func (s *Source) Record(failover string, lostUntil uint64) (json.RawMessage, err
 		api.RecoveryPlan
 		Failover  string `json:"failover,omitempty"`
 		LostUntil uint64 `json:"lost_until,omitempty"`
-	}{s.RecoveryPlan, failover, lostUntil})
+		Shard     uint64 `json:"source_shard"`
+		Replica   uint64 `json:"source_replica"`
+	}{s.RecoveryPlan, failover, lostUntil, s.Shard, s.Replica})
 }
 
 // Survey has the best replicas on some nodes.

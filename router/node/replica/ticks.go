@@ -33,7 +33,7 @@ func (c *Replica) NewTicker() *Ticker { return &Ticker{replica: c} }
 // Step logs a tick if one is due, and otherwise waits a while.
 func (t *Ticker) Step() error {
 	self := t.replica.set.Self
-	speed := t.speed()
+	speed := self.Config.Overrides.SpeedOf(t.replica.Group)
 	at := t.replica.State.Position()
 	wait, passed := millis(at.TickWaitMillis), time.Since(t.readAt)*speed
 	// A node that leads again has an old reading.
@@ -54,15 +54,6 @@ func (t *Ticker) Step() error {
 		return nil
 	}
 	return t.replica.Tick(self.Ctx, entry.Tick{ClockMillis: t.reading, Millis: passed.Milliseconds()})
-}
-
-// speed is 1, except in tests.
-func (t *Ticker) speed() time.Duration {
-	o := &t.replica.set.Self.Config.Overrides
-	if o.TickGroup != "" && o.TickGroup != t.replica.Group {
-		return 1
-	}
-	return time.Duration(max(o.TickSpeed, 1))
 }
 
 func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -84,7 +84,7 @@ func showErasure(w io.Writer, e *api.Erasure, withNodes bool) error {
 		fmt.Fprintf(w, "%s erases what was deleted up to revision %d, by %s.\n", group, e.Revision, e.Due.Format(time.RFC3339))
 	}
 	if !e.Next.IsZero() {
-		fmt.Fprintf(w, "Otherwise erase_every begins one at about %s.\n", e.Next.Format(time.RFC3339))
+		fmt.Fprintf(w, "Otherwise erase_every begins one from %s on, once the group has had a write.\n", e.Next.Format(time.RFC3339))
 	}
 	if e.Overdue {
 		fmt.Fprintln(w, "That is overdue.")

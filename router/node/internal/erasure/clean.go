@@ -130,7 +130,7 @@ func (k *cleaner) order(q question) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	j := k.jobs[q.Shard]
-	if j != nil && (j.isQueued || time.Since(j.failedAt) < sooner(k.Self, retryPause)) {
+	if j != nil && (j.isQueued || time.Since(j.failedAt) < sooner(k.Self, q.Group, retryPause)) {
 		return
 	}
 	if j == nil || j.Erasure.Mark != q.Erasure.Mark {
@@ -247,13 +247,14 @@ func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 		}
 		for _, id := range replicas {
 			r := datadir.ReplicaID{Shard: shard, Replica: id}
-			wasSource := len(replicas) == 1 && cat.RecoveredOn(g, shard) == k.Self.Config.Name
+			wasSource := r == source || cat.WasSource(shard, id)
 			switch {
 			case k.Dir.Has(shard, id), slices.Contains(aside, r):
-			case (r == source || wasSource) && !k.Replicas.IsSeed(cat, r):
+			case wasSource && !k.Replicas.IsSeed(cat, r):
 				if err := logs.RemoveData(ctx, shard, id); err != nil {
 					return fmt.Errorf("removing the log from before the group's recovery: %w", err)
 				}
+				k.Self.Log.Info("deleted the log that a recovery has left", "group", q.Group, "shard", shard, "replica", id)
 			default:
 				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(shard, id))
 			}

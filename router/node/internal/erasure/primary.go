@@ -59,13 +59,13 @@ func (s *Service) step(c *replica.Replica) error {
 	case all.Ready.Mark > all.Done.Mark:
 		return s.collect(c, l, all.Ready)
 	}
-	process.Sleep(s.Self.Ctx, sooner(s.Self, lookPause))
+	process.Sleep(s.Self.Ctx, sooner(s.Self, c.Group, lookPause))
 	return nil
 }
 
 // sooner shortens a pause in tests.
-func sooner(self *process.Process, pause time.Duration) time.Duration {
-	return pause / time.Duration(max(self.Config.Overrides.TickSpeed, 1))
+func sooner(self *process.Process, group string, pause time.Duration) time.Duration {
+	return pause / self.Config.Overrides.SpeedOf(group)
 }
 
 func nextStep(c *replica.Replica) (all engine.Erasures, op *program.Typed, err error) {

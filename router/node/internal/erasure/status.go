@@ -116,7 +116,8 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 		return api.Erasure{}, err
 	}
 	out, e, err := describeState(ctx, view, revision)
-	if g, _ := s.Catalog.Current().Group(c.Group); e.Mark == 0 && g.Settings().EraseEvery > 0 {
+	mayRepeat := view.Compiled() != nil && !c.ClusterPaused()
+	if g, _ := s.Catalog.Current().Group(c.Group); e.Mark == 0 && mayRepeat && g.Settings().EraseEvery > 0 {
 		all, _ := view.Erasures() // describeState has reported its error
 		dueMillis := latest(all).BeganMillis + g.Settings().EraseEvery.Milliseconds()
 		out.Next = timeOf(max(dueMillis, s.Self.Clock.Now().UnixMilli()))
