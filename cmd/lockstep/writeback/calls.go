@@ -139,7 +139,7 @@ func (r *restorer) copyCall(ctx context.Context, id string) error {
 			r.note(r.summary.Calls, id, Skipped, "it is overdue, and an earlier run has restored it")
 			return nil
 		}
-		detail = "overdue: it is made at once, and may have been made in "+r.Target+" before"
+		detail = "overdue: it is made at once, and may have been made in " + r.Target + " before"
 	}
 	if r.DryRun {
 		r.warnOfOtherProcedure(wanted.Procedure)
