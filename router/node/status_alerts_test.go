@@ -49,6 +49,9 @@ type alertCase struct {
 
 var scrubInSeconds = [][2]string{{"verdict_time_seconds) > 3 * 86400", "verdict_time_seconds) > 10"}, {"offset 3d", "offset 10s"}}
 
+// sinceErasure moves the clocks of one case.
+var sinceErasure atomic.Int64
+
 var alertCases = []alertCase{{
 	name:    "no node may run a scheduled job",
 	fires:   []string{"LockstepJobOverdue"},
@@ -186,6 +189,16 @@ var alertCases = []alertCase{{
 		c.makeStandby()
 		each([]*member{c.n1, c.n2, c.n3}, (*member).crash)
 		c.n1.start()
+	},
+}, {
+	name:  "an erasure isn't done after two days",
+	fires: []string{"LockstepErasureOverdue"},
+	config: func(cfg *node.Config) {
+		cfg.Overrides.Wall = func() time.Time { return time.Now().Add(time.Duration(sinceErasure.Load())) }
+	},
+	once: func(c *faultyCluster) {
+		c.n1.must("POST", "/v1/groups/bank/erasure", "")
+		sinceErasure.Store(int64(48 * time.Hour))
 	},
 }, {
 	name:  "the preferred primary is slow",
@@ -387,6 +400,7 @@ func TestSlowMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	// These appear only after their first event.
 	later := []string{"lockstep_policy_failures_total", "lockstep_scrub_verdict_time_seconds", "lockstep_job_failed", "lockstep_rollout_failed", "lockstep_job_due_time_seconds", "lockstep_peer_certificate_end_time_seconds"}
 	later = append(later, "lockstep_standby_copies", "lockstep_standby_lag_seconds") // these need a standby site
+	later = append(later, "lockstep_erasure_overdue")
 	later = append(later, "lockstep_mirror_delay_seconds", "lockstep_mirror_failing")
 	later = append(later, "lockstep_cluster_backup_age_seconds", "lockstep_cluster_backup_max_age_seconds") // these need backup.cluster
 	later = append(later, "lockstep_cluster_backup_check_age_seconds", "lockstep_cluster_backup_check_max_age_seconds")
