@@ -36,6 +36,8 @@ const (
 	// once. A snapshot keeps overwritten data on disk.
 	contentsKept = 4
 	contentLife  = 2 * time.Minute
+	// lifeAfterRewrite replaces that while a Rewrite waits for the snapshot.
+	lifeAfterRewrite = 10 * time.Second
 )
 
 // checkpoints has the digests of the last checkpoints. The running digest is always
@@ -172,6 +174,17 @@ func (c *checkpoints) forget(k *checkpoint) {
 		}
 	}
 	c.drop(i)
+}
+
+// hurry shortens the wait for requests. None comes for a checkpoint that was repeated after a restart.
+func (c *checkpoints) hurry() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, k := range c.contents {
+		if !k.begun {
+			k.life.Reset(lifeAfterRewrite)
+		}
+	}
 }
 
 // compute hashes a snapshot and closes it.

@@ -42,6 +42,7 @@ func (p *Partition) rewrite(stop <-chan struct{}, progress func(doneBytes, allBy
 		Switched: func() {
 			dropErr = p.dropRows()
 			earlier = p.views.renew()
+			p.checkpoints.hurry()
 		},
 		InUse: func() store.Readers { return earlier.readers() },
 		Release: func() {

@@ -82,6 +82,18 @@ func newCounters(t *testing.T) (l *timeline, earlier uint64) {
 	return l, earlier
 }
 
+func TestARewriteSoonGivesUpADigestThatNobodyAsksFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newCounters(t)
+		l.log(entry.Encode(&entry.Checkpoint{ID: 7, Contents: entry.ContentsAsked}))
+		began := time.Now()
+		l.check(l.Rewrite(nil, nil))
+		if took := time.Since(began); took > lifeAfterRewrite+time.Second {
+			t.Errorf("it waited %v", took)
+		}
+	})
+}
+
 func TestARewriteDropsLayersPinsAndRows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, earlier := newCounters(t)
