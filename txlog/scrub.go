@@ -54,8 +54,9 @@ func (e *NotScrubbedError) Unwrap() error { return e.Reason }
 // entries from its new first index on may stay. A Scrub after a DropThrough removes those up to that call's index.
 //
 // If files can't be cleaned now, for example while a state arrives, the error is a *NotScrubbedError.
-func (h *Host) Scrub(ctx context.Context) error {
-	if err := h.scrub(ctx); err != nil {
+// If shards are given, it doesn't wait for the states that other groups receive. Those may take hours.
+func (h *Host) Scrub(ctx context.Context, shards ...uint64) error {
+	if err := h.scrub(ctx, shards); err != nil {
 		return fmt.Errorf("txlog: scrubbing %s: %w", h.cfg.Dir, err)
 	}
 	return nil
@@ -67,16 +68,17 @@ type scrubbing struct {
 	host     *Host
 	db       *pebble.DB
 	storeDir string
+	shards   []uint64 // whose states it waits for; nil: all
 }
 
-func (h *Host) scrub(ctx context.Context) (err error) {
+func (h *Host) scrub(ctx context.Context, shards []uint64) (err error) {
 	select {
 	case h.scrubs <- struct{}{}:
 		defer func() { <-h.scrubs }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	s := scrubbing{largeStore: h.store.large(), host: h}
+	s := scrubbing{largeStore: h.store.large(), host: h, shards: shards}
 	s.storeDir = s.fs.PathJoin(s.dir, "logdb-0")
 	if s.db, err = s.pebble(); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble"
@@ -207,6 +208,9 @@ func (s scrubbing) removeStatesIn(dir string) (left []string, err error) {
 	})
 	if err != nil {
 		return nil, &NotScrubbedError{[]string{dir}, err}
+	}
+	if s.shards != nil && !slices.Contains(s.shards, key.shard) {
+		return nil, nil
 	}
 	snapshots, err := folders(s.fs, dir, "snapshot-*")
 	for _, folder := range snapshots {

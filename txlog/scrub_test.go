@@ -279,7 +279,12 @@ func TestScrubRemovesRefusedStatesAndNamesWhatMustStay(t *testing.T) {
 			e.must(errors.Join(err, os.RemoveAll(folder)))
 		}
 	}
-	names(e.plantState(2, last+1, ""), e.plantState(2, last+2, "-2.receiving"))
+	arriving := []string{e.plantState(2, last+1, ""), e.plantState(2, last+2, "-2.receiving")}
+	e.must(e.host().Scrub(e.Context(), 3)) // they are another group's
+	if e.host().Scrub(briefly(t), 2) == nil {
+		t.Error("a scrub for the group passes over its states")
+	}
+	names(arriving...)
 	old := filepath.Join(e.logDir(), "former-name", "1")
 	e.must(os.MkdirAll(filepath.Join(old, "logdb-0"), 0o700))
 	names(old)

@@ -213,7 +213,7 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	if err := k.clearBareLogs(ctx, j.question); err != nil {
 		return err
 	}
-	if err := k.Replicas.Logs().Scrub(ctx); err != nil {
+	if err := k.Replicas.Logs().Scrub(ctx, k.shardsOf(j.question)...); err != nil {
 		return fmt.Errorf("cleaning the files of its logs: %w", err)
 	}
 	if err := k.begin(j, "it notes that it is done"); err != nil {
