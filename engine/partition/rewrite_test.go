@@ -136,13 +136,13 @@ func TestReadsOfThePastGoOnAcrossARewrite(t *testing.T) {
 	})
 }
 
-func TestTransfersAndDigestsOutlastTheViews(t *testing.T) {
+func TestTransfersAndDigestsOutlastTheSwitch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newCounters(t)
 		want := l.result(&history{}).content
 		l.log(entry.Encode(&entry.Checkpoint{ID: 1, Contents: entry.ContentsAsked}))
 		done := l.beginRewrite()
-		<-time.After(contentLife - time.Second)
+		<-time.After(lifeAfterRewrite - time.Second)
 		d, err := l.Digests(context.Background(), 1)
 		l.check(errors.Join(err, <-done))
 		if d.Content != want {
