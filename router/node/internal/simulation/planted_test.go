@@ -46,8 +46,8 @@ var plants = []struct {
 	}, "lost without a word: "},
 	{planted.Bug{ // A node confirms an erasure without cleaning the files of its logs.
 		Name: "scrub", File: "router/node/internal/erasure/clean.go",
-		Was: "err := k.Replicas.Logs().Scrub(ctx); err != nil",
-		Is:  `err := func() error { if planted == "scrub" { return nil }; return k.Replicas.Logs().Scrub(ctx) }(); err != nil`,
+		Was: "err := k.Replicas.Logs().Scrub(ctx, k.shardsOf(j.question)...); err != nil",
+		Is:  `err := func() error { if planted == "scrub" { return nil }; return k.Replicas.Logs().Scrub(ctx, k.shardsOf(j.question)...) }(); err != nil`,
 	}, "not erased: "},
 }
 
