@@ -23,7 +23,8 @@ func (f form) asSum() form {
 		return f.asAmount()
 	}
 	sum := formOf(unit)
-	if sum.meaning = meansCast | meansNumber; f.includes(meansDuration) && unit == fromDuration {
+	sum.meaning = meansCast | meansNumber
+	if f.includes(meansDuration) && unit == fromDuration {
 		sum.meaning = meansDuration
 	}
 	return sum

@@ -123,7 +123,8 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 		out.Next = timeOf(max(dueMillis, s.Self.Clock.Now().UnixMilli()))
 	}
 	view.Close()
-	if out.Group = c.Group; err != nil || e.Mark == 0 {
+	out.Group = c.Group
+	if err != nil || e.Mark == 0 {
 		return out, err
 	}
 	if out.Status != api.ErasureDone {
