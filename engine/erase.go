@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"strings"
 
 	"lockstep/engine/feed"
 	"lockstep/engine/file"
@@ -21,9 +20,8 @@ type Erasures struct {
 }
 
 // BeginErasure returns the operation that begins an erasure. Its result is {"mark": N}.
-func BeginErasure(coordinators ...string) program.Typed {
-	return erase.Begin(strings.Join(coordinators, " "))
-}
+// The erasure keeps places as its field Places.
+func BeginErasure(places string) program.Typed { return erase.Begin(places) }
 
 // FinishErasure returns the operation that notes that all nodes have confirmed the erasures up to a mark.
 // It can be repeated. It changes nothing if the mark is later than the last one that is ready.
@@ -82,7 +80,7 @@ func (m *Machine) runErase(c *opCall) (result value.Value, cost uint64, err erro
 	case erase.OpBegin:
 		s.Add(Erasure{
 			Mark: m.revision, Index: m.entryIndex, Incarnation: m.incarnation,
-			BeganMillis: m.nowMillis, DueMillis: m.nowMillis + m.erasureMillis(), Coordinators: c.Params.Field(0).Str(),
+			BeganMillis: m.nowMillis, DueMillis: m.nowMillis + m.erasureMillis(), Places: c.Params.Field(0).Str(),
 		})
 		result, err = erase.Marked(m.revision), m.settleErasures(s)
 	case erase.OpStep:

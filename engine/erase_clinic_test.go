@@ -124,7 +124,7 @@ func (l *lab) purge(d engine.Drop) {
 func (c *clinic) begin() engine.Erasure {
 	c.t.Helper()
 	var result struct{ Mark uint64 }
-	if err := json.Unmarshal(c.must(c.run("", engine.BeginErasure())), &result); err != nil {
+	if err := json.Unmarshal(c.must(c.run("", engine.BeginErasure(""))), &result); err != nil {
 		c.t.Fatal(err)
 	}
 	all := c.erasures().Waiting

@@ -177,11 +177,11 @@ func (l *leftovers) findScheduledRuns() error {
 	return timers.Err()
 }
 
-// CoordinatingGroups returns the groups that have coordinated this group's parts or have had parts in the same transactions,
+// SharingGroups returns the groups that have coordinated this group's parts or have had parts in the same transactions,
 // which may include itself. Their records and manifests have the params and results of all those parts.
 // The state knows them only as long as it keeps outcomes, so ask before an erasure is ready. It doesn't know those of aborts.
 // complete is false if there were too many parts to read. The error may be ErrStopped.
-func (v *View) CoordinatingGroups(stop <-chan struct{}) (names []string, complete bool, err error) {
+func (v *View) SharingGroups(stop <-chan struct{}) (names []string, complete bool, err error) {
 	found := map[string]bool{}
 	note := func(encoded []byte) {
 		r, err := coordinator.Decode(encoded)

@@ -98,8 +98,8 @@ func TestAnErasureWaitsForWorkThatIsUnderWay(t *testing.T) {
 	manifest := coordinator.Record{ID: entry.ID{Key: c.plant("manifest")}, Coordinator: coordinator.Group{Name: "billing"}}
 	c.must(c.run("", participant.Decide{Attempt: attempt, Manifest: manifest.Encode()}.Operation()))
 	decidedIn := c.index
-	if names, complete, err := c.view().CoordinatingGroups(nil); fmt.Sprint(names, complete, err) != "[billing] true <nil>" {
-		t.Errorf("the coordinators are %v, %t, %v", names, complete, err)
+	if names, complete, err := c.view().SharingGroups(nil); fmt.Sprint(names, complete, err) != "[billing] true <nil>" {
+		t.Errorf("the groups are %v, %t, %v", names, complete, err)
 	}
 	c.wantIn(fmt.Sprint(c.step()), "[transactions across groups]")
 	c.must(c.run("", coordinator.Finish(c.machine.Coordinated())))
@@ -123,7 +123,7 @@ func TestAnErasureNamesEveryGroupThatHasTheManifest(t *testing.T) {
 	}}
 	c.must(c.run("", participant.Decide{Attempt: attempt, Commit: true, Manifest: manifest.Encode()}.Operation()))
 	c.wantAllFound()
-	if names, complete, err := c.view().CoordinatingGroups(nil); fmt.Sprint(names, complete, err) != "[billing clinic] true <nil>" {
+	if names, complete, err := c.view().SharingGroups(nil); fmt.Sprint(names, complete, err) != "[billing clinic] true <nil>" {
 		t.Errorf("the groups are %v, %t, %v", names, complete, err)
 	}
 }

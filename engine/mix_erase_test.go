@@ -19,7 +19,7 @@ func (m *mix) erase() {
 	before := fmt.Sprint(rows())
 	switch m.rng.IntN(4) {
 	case 0:
-		m.run("", engine.BeginErasure())
+		m.run("", engine.BeginErasure(""))
 	case 1:
 		for _, d := range orFail(m.view().Drops()) {
 			m.purge(d)

@@ -34,7 +34,7 @@ func makeErasures(t testing.TB) *primary {
 	p.order(entry.Encode(&entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	p.order(entry.Encode(&entry.Settings{Origin: p.origin(), TimeMillis: p.now, Version: 1, KeyRetentionMillis: 3_600_000}))
 	p.schema(erasuresSchema(0), nil)
-	if p.operate(engine.BeginErasure()).Revision != 0 {
+	if p.operate(engine.BeginErasure("")).Revision != 0 {
 		t.Error("an earlier format has begun an erasure")
 	}
 	p.raise(engine.FormatTenants)
@@ -114,7 +114,7 @@ func (p *partGroup) erasures() engine.Erasures {
 // erase lets ten minutes pass, and does the primary's work.
 func (p *partGroup) erase() {
 	if p.rng.IntN(8) == 0 {
-		p.operate(engine.BeginErasure())
+		p.operate(engine.BeginErasure(""))
 	}
 	p.now += 600_000
 	p.order(entry.Encode(&entry.Tick{Origin: p.origin(), TimeMillis: p.now, ClockMillis: p.Position().ClockMillis, Millis: 600_000}))
@@ -160,7 +160,7 @@ func TestAStatementInBatchesStaysFinishedAfterAnErasure(t *testing.T) {
 	p.abandonRuns()
 
 	g := &partGroup{courier{primary: p.primary}}
-	g.expect(g.operate(engine.BeginErasure()), passes)
+	g.expect(g.operate(engine.BeginErasure("")), passes)
 	asReady := g.erasures().Waiting[0]
 	asReady.ReadyRevision = asReady.Mark
 	withCursors := func() int {

@@ -55,7 +55,7 @@ func TestABarrierHoldsEverySubject(t *testing.T) {
 			operations = append(operations, topic.AckAndReceive(ref, nil, 1, 0), upload.Operation(), file.Prune("a", "b", 0))
 		}
 		if format >= engine.FormatTenants {
-			operations = append(operations, engine.BeginErasure(), erase.Step(), erase.Ready(), engine.FinishErasure(1))
+			operations = append(operations, engine.BeginErasure(""), erase.Step(), erase.Ready(), engine.FinishErasure(1))
 		}
 		p.expect(p.operate(participant.Prepare{Attempt: "cut", Program: participant.Barrier()}.Operation()), passes)
 		for _, op := range operations {

@@ -22,7 +22,7 @@ func (n *node) operate(op program.Typed) {
 
 // erase takes an erasure to its end.
 func (n *node) erase() {
-	n.operate(engine.BeginErasure())
+	n.operate(engine.BeginErasure(""))
 	for range 100 {
 		must(n.t, n.part.Flush())
 		v, err := n.part.View()

@@ -48,10 +48,12 @@ type Remainder struct {
 
 // The kinds of a Remainder outside of the group's state.
 const (
-	RemainsInBackups   = "backups"
-	RemainsInFork      = "fork"
-	RemainsInMirror    = "mirror"
-	RemainsSetAside    = "set-aside data"
-	RemainsOnNode      = "absent node"
-	RemainsCoordinated = "group with shared transactions"
+	RemainsInBackups      = "backups"
+	RemainsInFork         = "fork"
+	RemainsInForkBackups  = "backups of a deleted fork"
+	RemainsInMirror       = "mirror"
+	RemainsSetAside       = "set-aside data"
+	RemainsOnNode         = "absent node"
+	RemainsInSharingGroup = "group with shared transactions"
+	RemainsUnnamed        = "other places"
 )

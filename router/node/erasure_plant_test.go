@@ -249,8 +249,8 @@ func (p *plantation) plantInCluster() {
 
 	// The depot coordinates nothing, but its receipt has all parts too.
 	const across = `{"id": %q, "parts": [{"group": "bank", "steps": [], "return": "'%s'"}, {"group": %q, "steps": []}]}`
-	p.must("POST", "/transactions", across, "led by bank", p.plant("a coordinator's record", api.RemainsCoordinated), "depot")
-	ledByShop := fmt.Sprintf(across, p.plant("a receipt", api.RemainsCoordinated), p.plant("another coordinator's record", api.RemainsCoordinated), "shop")
+	p.must("POST", "/transactions", across, "led by bank", p.plant("a coordinator's record", api.RemainsInSharingGroup), "depot")
+	ledByShop := fmt.Sprintf(across, p.plant("a receipt", api.RemainsInSharingGroup), p.plant("another coordinator's record", api.RemainsInSharingGroup), "shop")
 	n1.must("POST", "/v1/groups/shop/transactions", ledByShop)
 }
 
@@ -332,7 +332,7 @@ func (p *plantation) covers(r api.Remainder, path string) bool {
 		case api.RemainsSetAside:
 			hasLog := func() bool { return strings.HasPrefix(r.Name, "aside/") && m.HasLogOf(r.Name) }
 			return r.Node == m.cfg.Name && (isIn(m.cfg.Data, r.Name) || isIn(m.cfg.Data, "raft") && hasLog())
-		case api.RemainsInFork, api.RemainsCoordinated:
+		case api.RemainsInFork, api.RemainsInSharingGroup:
 			return hasCopy(r.Name) && (isIn(m.CopyFolder(r.Name)) || isIn(m.cfg.Data, "raft"))
 		}
 		return hasCopy("bank") && isIn(m.CopyFolder("bank"))

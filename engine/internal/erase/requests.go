@@ -16,7 +16,7 @@ const (
 // Operations declares them. Only the group may run them.
 func Operations() program.Operations {
 	return program.Operations{
-		OpBegin: {Params: []program.Param{program.StringParam("coordinators")}},
+		OpBegin: {Params: []program.Param{program.StringParam("places")}},
 		OpStep:  {},
 		OpReady: {},
 		OpDone:  {Params: []program.Param{program.UintParam("mark")}},
@@ -24,8 +24,8 @@ func Operations() program.Operations {
 }
 
 // Begin returns the operation that marks the present revision.
-func Begin(coordinators string) program.Typed {
-	return program.NewOperation(OpBegin, nil, value.OfString(coordinators)).Own()
+func Begin(places string) program.Typed {
+	return program.NewOperation(OpBegin, nil, value.OfString(places)).Own()
 }
 
 // Step returns the operation that settles erasures and takes the next step of a sweep.

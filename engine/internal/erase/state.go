@@ -28,15 +28,15 @@ type Erasure struct {
 	ReadyMillis            int64
 	DoneRevision           uint64 // all nodes have confirmed
 	DoneMillis             int64
-	// Coordinators has the names of View.CoordinatingGroups just before the mark, with spaces between them.
-	// The state forgets those before the erasure is ready.
-	Coordinators string
+	// Places is the node's note of where else deleted data may have been just before the mark.
+	// The state may forget those places meanwhile. The engine doesn't read it.
+	Places string
 }
 
 func (e *Erasure) fields(c *record.Codec) {
 	record.Numbers(c, &e.Mark, &e.Index, &e.Incarnation, &e.ReadyRevision, &e.DoneRevision)
 	record.Numbers(c, &e.BeganMillis, &e.DueMillis, &e.ReadyMillis, &e.DoneMillis)
-	record.Texts(c, &e.Coordinators)
+	record.Texts(c, &e.Places)
 }
 
 // Point is a moment by each of a group's counters and clocks.

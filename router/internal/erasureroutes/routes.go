@@ -51,8 +51,8 @@ func visible(rq *router.Request, e api.Erasure) api.Erasure {
 	}
 	for i := range e.Remains {
 		r := &e.Remains[i]
-		isGroup := r.Kind == api.RemainsInFork || r.Kind == api.RemainsCoordinated
-		isPath := slices.Contains([]string{api.RemainsInBackups, api.RemainsSetAside}, r.Kind)
+		isGroup := r.Kind == api.RemainsInFork || r.Kind == api.RemainsInSharingGroup
+		isPath := slices.Contains([]string{api.RemainsInBackups, api.RemainsInForkBackups, api.RemainsSetAside}, r.Kind)
 		if isPath || isGroup && rq.Require(callers.View, r.Name) != nil {
 			r.Name, r.Do = "", "ask an operator of the whole cluster"
 		}

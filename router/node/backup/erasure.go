@@ -9,8 +9,8 @@ import (
 	"lockstep/router/node/clusterbackup"
 )
 
-// FilesOf returns all backups and logs of a group that this node can read, also those in backups of the whole cluster.
-func (bk *Manager) FilesOf(ctx context.Context, group string) (byPlace map[string][]backups.Backup, err error) {
+// FilesOf returns all backups and logs of some groups that this node can read, also those in backups of the whole cluster.
+func (bk *Manager) FilesOf(ctx context.Context, groups []string) (byPlace map[string][]backups.Backup, err error) {
 	if bk.backups == nil {
 		return nil, nil
 	}
@@ -23,13 +23,13 @@ func (bk *Manager) FilesOf(ctx context.Context, group string) (byPlace map[strin
 	}
 	byPlace = map[string][]backups.Backup{}
 	for _, place := range places {
-		files, unread := untilDone(ctx, func() ([]backups.Backup, error) { return filesIn(ctx, place, group) })
+		files, unread := untilDone(ctx, func() ([]backups.Backup, error) { return filesIn(ctx, place, groups) })
 		byPlace[place.Place()], err = files, errors.Join(err, unread)
 	}
 	return byPlace, err
 }
 
-func filesIn(ctx context.Context, place *backups.Store, group string) ([]backups.Backup, error) {
+func filesIn(ctx context.Context, place *backups.Store, groups []string) ([]backups.Backup, error) {
 	entries, err := place.Entries(ctx)
 	if err != nil {
 		return nil, err
@@ -39,5 +39,5 @@ func filesIn(ctx context.Context, place *backups.Store, group string) ([]backups
 	for _, m := range slices.Concat(packed...) {
 		files = append(files, m.Backup)
 	}
-	return slices.DeleteFunc(files, func(f backups.Backup) bool { return f.Group != group }), errors.Join(errs...)
+	return slices.DeleteFunc(files, func(f backups.Backup) bool { return !slices.Contains(groups, f.Group) }), errors.Join(errs...)
 }

@@ -21,5 +21,6 @@
 // # What it never does
 //
 // It deletes nothing that somebody may still want: messages, backups, forks and set-aside data are only
-// listed (remains.go). It shortens no retention.
+// listed (remains.go). They stay on that list when they end, because only a later erasure covers that (places.go).
+// It shortens no retention.
 package erasure

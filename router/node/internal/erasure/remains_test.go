@@ -31,8 +31,26 @@ func TestForksAreListedIfTheyHaveAnEarlierState(t *testing.T) {
 	fork("unrelated", "shop", 1, false, true)
 	fork("clinic", "clinic", 1, false, true)
 	got := forksOf(cat, "clinic", engine.Erasure{Mark: 10, ReadyRevision: 20})
-	if want := []string{"grandchild", "bare-early", "with-past"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	if want := []string{"grandchild", "bare-early", "with-past"}; !slices.Equal(got.existing, want) {
+		t.Errorf("got %v, want %v", got.existing, want)
+	}
+	if !slices.Equal(got.deleted, []string{"deleted"}) || got.madeSince != nil {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestAnErasureRemembersNoStatement(t *testing.T) {
+	run := placeOf(engine.LeftUnfinishedRuns, "delete from people where name = 'Ann'")
+	remembered, err := placesOf(engine.Erasure{Places: encodePlaces([]place{run})}, forks{})
+	if err != nil || !slices.Equal(remembered, []place{{Kind: engine.LeftUnfinishedRuns}}) {
+		t.Fatalf("it remembers %+v, %v", remembered, err)
+	}
+	finished := []api.Remainder{{Kind: engine.LeftFinishedRuns, Name: "a statement"}}
+	if got := addPlaces(finished, remembered); len(got) != 1 {
+		t.Errorf("the run is listed twice: %+v", got)
+	}
+	if got := addPlaces(nil, remembered); len(got) != 1 || got[0].Do == "" {
+		t.Errorf("a run that has ended is listed as %+v", got)
 	}
 }
 

@@ -46,7 +46,7 @@ type Remote interface {
 
 // Backups is implemented by backup.Manager.
 type Backups interface {
-	FilesOf(ctx context.Context, group string) (byPlace map[string][]backups.Backup, err error)
+	FilesOf(ctx context.Context, groups []string) (byPlace map[string][]backups.Backup, err error)
 }
 
 // Service is this node's part in all erasures.
@@ -80,6 +80,8 @@ type question struct {
 	// Clean orders the node to do its part. List asks for the places on it that no erasure cleans.
 	Clean bool `json:"clean,omitempty"`
 	List  bool `json:"list,omitempty"`
+	// DeletedForks are the groups whose backups belong on that list too.
+	DeletedForks []string `json:"deleted_forks,omitempty"`
 }
 
 type answer struct {

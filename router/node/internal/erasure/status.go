@@ -55,7 +55,8 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 	case c.State.Compiled() == nil:
 		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: "the group has no schema yet, so it has deleted nothing"}
 	case c.ClusterPaused():
-		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: "a restored cluster erases nothing while it is paused: run lockstep cluster resume"}
+		const detail = "a restored cluster erases nothing while it is paused: run lockstep cluster resume"
+		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: detail}
 	}
 	op, err := s.beginning(ctx, c)
 	if err != nil {
@@ -72,18 +73,15 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 	return s.describe(ctx, c, o.Revision)
 }
 
-// beginning returns the operation that begins an erasure, with the other groups that may have records of this one's parts.
+// beginning returns the operation that begins an erasure, with the places that it must remember.
 func (s *Service) beginning(ctx context.Context, c *replica.Replica) (program.Typed, error) {
 	view, err := c.State.View()
 	if err != nil {
 		return program.Typed{}, err
 	}
 	defer view.Close()
-	names, complete, err := view.CoordinatingGroups(ctx.Done())
-	if !complete {
-		names = append(names, otherCoordinators)
-	}
-	return engine.BeginErasure(slices.DeleteFunc(names, func(name string) bool { return name == c.Group })...), err
+	places, err := presentPlaces(ctx, view, s.Catalog.Current(), c.Group)
+	return engine.BeginErasure(encodePlaces(places)), err
 }
 
 // Status implements erasureroutes.Eraser.
@@ -132,8 +130,14 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 		out.Overdue = s.Self.Clock.Now().After(out.Due)
 	}
 	cat := s.Catalog.Current()
-	out.Remains = append(out.Remains, elsewhere(cat, c.Group, e)...)
-	for i, a := range s.askAll(ctx, cat, question{Group: c.Group, Shard: c.Shard, Erasure: e, List: true}) {
+	forks := forksOf(cat, c.Group, e)
+	places, err := placesOf(e, forks)
+	if err != nil {
+		return api.Erasure{}, err
+	}
+	out.Remains = append(out.Remains, elsewhere(cat, c.Group, forks)...)
+	out.Remains = addPlaces(out.Remains, places)
+	for i, a := range s.askAll(ctx, cat, question{Group: c.Group, Shard: c.Shard, Erasure: e, List: true, DeletedForks: forks.deleted}) {
 		node := api.NodeErasure{Node: cat.Nodes[i].Name, Confirmed: a.Confirmed, Detail: a.Detail}
 		if out.Status == api.ErasureDone { // a later copy was made of a clean one
 			node.Confirmed, node.Detail = true, ""

@@ -1,0 +1,105 @@
+package erasure
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+
+	"lockstep/engine"
+	"lockstep/engine/partition"
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+)
+
+// maxPlaces limits what an erasure remembers, because each of its steps stores that again.
+const maxPlaces = 100
+
+// place may have had deleted data when an erasure began. The erasure remembers it, because its end
+// is a later deletion: the state then forgets it, but the files don't.
+type place struct {
+	Kind string `json:"kind"`
+	Name string `json:"name,omitempty"`
+}
+
+// placeOf leaves out the name of a run. A statement may have values, which the erasure's own record must not keep.
+func placeOf(kind, name string) place {
+	if kind == engine.LeftUnfinishedRuns || kind == engine.LeftFinishedRuns {
+		return place{Kind: engine.LeftUnfinishedRuns}
+	}
+	return place{Kind: kind, Name: name}
+}
+
+// presentPlaces returns the places for an erasure that begins now.
+func presentPlaces(ctx context.Context, view *partition.View, cat *catalog.Catalog, group string) ([]place, error) {
+	sharing, isComplete, err := view.SharingGroups(ctx.Done())
+	if err != nil {
+		return nil, err
+	}
+	now := engine.Erasure{Mark: math.MaxInt64, BeganMillis: math.MaxInt64}
+	leftovers, err := view.ErasureLeftovers(now, ctx.Done())
+	if err != nil {
+		return nil, err
+	}
+	var all []place
+	for _, name := range sharing {
+		if name != group {
+			all = append(all, place{Kind: api.RemainsInSharingGroup, Name: name})
+		}
+	}
+	for _, name := range forksOf(cat, group, now).existing {
+		all = append(all, place{Kind: api.RemainsInFork, Name: name})
+	}
+	for _, l := range leftovers {
+		if p := placeOf(l.Kind, l.Name); !slices.Contains(all, p) {
+			all = append(all, p)
+		}
+	}
+	if !isComplete || len(all) > maxPlaces {
+		all = append(all[:min(len(all), maxPlaces)], place{Kind: api.RemainsUnnamed})
+	}
+	return all, nil
+}
+
+func encodePlaces(all []place) string {
+	if len(all) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(all) // strings can't fail
+	return string(text)
+}
+
+// placesOf returns the places that an erasure remembers, and the forks that have come and gone since it began.
+func placesOf(e engine.Erasure, f forks) (all []place, err error) {
+	if e.Places != "" {
+		if err := json.Unmarshal([]byte(e.Places), &all); err != nil {
+			return nil, fmt.Errorf("reading the places of the erasure at revision %d: %w", e.Mark, err)
+		}
+	}
+	for _, name := range f.madeSince {
+		all = append(all, place{Kind: api.RemainsInFork, Name: name})
+	}
+	return all, nil
+}
+
+// addPlaces adds the places that aren't listed yet.
+func addPlaces(listed []api.Remainder, all []place) []api.Remainder {
+	for _, p := range all {
+		isListed := slices.ContainsFunc(listed, func(r api.Remainder) bool { return placeOf(r.Kind, r.Name) == p })
+		if !isListed {
+			listed = append(listed, api.Remainder{Kind: p.Kind, Name: p.Name, Do: p.advice()})
+		}
+	}
+	return listed
+}
+
+func (p place) advice() string {
+	switch p.Kind {
+	case api.RemainsInSharingGroup:
+		return "it has the params and results of transactions across groups: erase it too"
+	case api.RemainsUnnamed:
+		return "there were too many to note: erase again, and also erase all groups that share transactions with this one"
+	}
+	return "ended after this erasure began, so files may still have it: erase again"
+}
