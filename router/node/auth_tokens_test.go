@@ -282,3 +282,19 @@ func TestAnActionWhoseRecordIsLostIsRecordedAgain(t *testing.T) {
 		t.Errorf("after the end of an action whose record was kept, the log has %+v", got[len(before)-1:])
 	}
 }
+
+func TestAnEmptyGroupElsewhereDelaysNoRevocation(t *testing.T) {
+	simulate(t, testAnEmptyGroupElsewhereDelaysNoRevocation)
+}
+
+func testAnEmptyGroupElsewhereDelaysNoRevocation(t *testing.T) {
+	nodes := cluster(t, 2, 0)
+	n1, n2 := nodes[0], nodes[1]
+	n1.must("POST", "/v1/groups", `{"name": "empty", "nodes": ["n1"]}`)
+	admin := n1.grant("", "admin", "admin")
+	n1.grant("", "till", "writer")
+	n1.enableAuthentication(admin)
+	if text := n2.answers(admin, "DELETE", "/v1/auth/tokens/till", "", 200); strings.Contains(text, "pending") {
+		t.Errorf("the group has a primary, but the answer is %s", text)
+	}
+}

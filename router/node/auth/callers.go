@@ -235,7 +235,9 @@ func (au *Authority) hasAccessTable(cat *catalog.Catalog, g catalog.Group) bool 
 		}
 		au.Monitor.AskStatus(p.Node)
 		if r, ok := au.Monitor.PeerReport(p.Node); ok {
-			if at, there := r.Groups[g.Name]; there && follows(at.Access, at.AccessPrint) && at.Revision > 0 {
+			at := r.Groups[g.Name]
+			hasBegun := at.Revision > 0 || at.Leader != "" && !at.CatchingUp // a group without a schema has no revision
+			if hasBegun && follows(at.Access, at.AccessPrint) {
 				return true
 			}
 		}
