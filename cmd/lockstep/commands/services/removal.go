@@ -114,7 +114,8 @@ func (r *removal) run(a *cli.App, cmd *cobra.Command, report *removalReport) err
 	case err != nil:
 		return fmt.Errorf("%s, and then: %w\nRepeat the command to continue", deleted, err)
 	case after.Selected > 0:
-		return fmt.Errorf("%s, but %d came meanwhile, such as %s: stop what adds them, and repeat the command", deleted, after.Selected, cli.Plain(after.Sample[0]))
+		return fmt.Errorf("%s, but %d came meanwhile, such as %s: stop what adds them, and repeat the command",
+			deleted, after.Selected, cli.Plain(after.Sample[0]))
 	}
 	report.LeftOut = after.LeftOut
 	return a.ShowValue(form, report, func(w io.Writer) error {

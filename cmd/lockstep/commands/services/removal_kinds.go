@@ -17,6 +17,7 @@ func callRemoval(expression, group string, cl *client.Client) (*removal, error) 
 		return nil, err
 	}
 	f := &forgetter{timers: cl.Timers(group), calls: calls}
+	everDecided := false // the check after the deletion may find only undecided calls
 	each := func(ctx context.Context, visit func(removable) error) (leftOut []string, _ error) {
 		var tally selection.Tally
 		for d, err := range calls.Each(ctx, cl, group, &tally) {
@@ -28,6 +29,10 @@ func callRemoval(expression, group string, cl *client.Client) (*removal, error) 
 			if err := visit(removable{name: d.ID, detail: detail, remove: forget}); err != nil {
 				return nil, err
 			}
+		}
+		everDecided = everDecided || tally.Selected+tally.Others > 0
+		if !everDecided && tally.Undecided > 0 { // probably a misspelt param
+			return nil, fmt.Errorf("nothing was deleted: %s has only %s", group, tally.Warning())
 		}
 		if tally.Others > 0 {
 			leftOut = append(leftOut, cli.Counted(tally.Others, "delayed call")+" for which the expression is false")
