@@ -1,6 +1,6 @@
 // Package golden tests that recorded logs give the same outcomes and digests on every
 // machine, byte for byte. It only has tests. The files are in testdata/golden, for each
-// example application, and for a schema named kitchen that uses the whole language:
+// example application, for a schema named kitchen that uses the whole first language, and for later features:
 //
 //	NAME.recording   the log with the digests at its checkpoints, in the format of
 //	                 package recording, which "lockstep replay" also reads

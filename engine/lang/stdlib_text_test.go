@@ -10,7 +10,7 @@ result and every cost on it was computed by the engine. It describes version %d 
 [Upgrading](../../router/docs/upgrading.md#formats-and-languages) says what older groups lack.
 
 Expressions are [CEL](https://cel.dev). They appear in the steps of transactions, in defaults and in checks; the steps
-themselves are described in [program](../program/doc.go), how expressions are compiled in [doc.go](doc.go).
+themselves are described in [LANGUAGE.md](../program/LANGUAGE.md), how expressions are compiled in [doc.go](doc.go).
 
 **Types** are bool, int (64 bits, signed), uint, double, [decimal](#decimals), string, bytes, [date](#dates-and-time-zones), timestamp, duration, list, map, and json for values
 whose type is known at run time only (` + "`dyn(x)`" + ` converts any value to json). Comparisons between int, uint and double are allowed and
@@ -32,7 +32,7 @@ budget is used up, or a value is too large. Faults are outcomes, the same on eve
 
 // libraryCosts explains the cost. The numbers are the constants of limits.go.
 const libraryCosts = `
-**Cost** is counted in units of some tens of nanoseconds; a transaction has 1,000,000. Each operator, call, name and literal
+**Cost** is counted in units of about ten nanoseconds; a transaction has 1,000,000. Each operator, call, name and literal
 costs one, %[2]d more for each key of a map that is written out. Reading or building a larger value costs one more
 for each %[1]d bytes of text, each element of a list, each node of a comparison. A comprehension costs its body once for each
 element, a hash %[3]d for each block, a pattern %[4]d for each of its bytes (once, where it is a literal) and then the text's
@@ -221,7 +221,7 @@ const formatText = "The pattern of a date has `%Y`, `%y`, `%m`, `%d`, `%j` (day 
 
 const txText = "A random value is a hash (SHA-256) of the entry's seed, the transaction's id and n: the same on every copy, different in\n" +
 	"every transaction, and unpredictable before the entry is ordered. The same n gives the same value again. An inline\n" +
-	"query has neither `tx.id` nor these two. In `each`, use the index as n:\n\n" +
+	"query has neither `tx.id` nor random values. In `each`, use the index as n:\n\n" +
 	"> lists.range(2).map(i, tx.uuid(i).substring(0, 8))\n\n" +
 	"A number from 1 to 6 and one of a list:\n\n" +
 	"> [1 + int(tx.random(0) * 6.0), ['red', 'green', 'blue'][int(tx.random(1) * 3.0)]]\n"
