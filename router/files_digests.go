@@ -56,7 +56,7 @@ func expectedHash(rq *Request, whole bool) (want file.Hash, p *api.Problem) {
 	if args := rq.HTTP.QueryArgs(); args.Has("sha256") {
 		var ok bool
 		if want, ok = parseHash(hex.DecodeString(string(args.Peek("sha256")))); !ok {
-			return want, api.Malformed("sha256", "write 64 hexadecimal digits, as sha256sum prints them")
+			return want, api.Malformed("sha256", "write 64 hexadecimal digits, as sha256sum prints them; all zeros are no hash")
 		}
 	}
 	for _, name := range []string{headerReprDigest, headerContentDigest} {

@@ -143,7 +143,10 @@ func (s *Server) schemaRoutes() []Route {
 func (s *Server) recordingRoutes() []Route {
 	restore := Method{
 		Verb: POST, Needs: MayAdminister, Traits: drains, Precheck: s.checkRestore, Serve: s.restore,
-		Params: []Param{Text("from"), Text("at"), Text("nodes"), Number("copies", 1, math.MaxInt32), Text("by"), Text("upload"), Number("offset", 0, math.MaxInt64), Flag("settings")},
+		Params: []Param{
+			Text("from"), Text("at"), Text("nodes"), Number("copies", 1, math.MaxInt32), Text("by"),
+			Text("upload"), Number("offset", 0, math.MaxInt64), Flag("settings"),
+		},
 	}
 	restoreAll := restore
 	restoreAll.Params = append(slices.Clone(restore.Params), Flag("cluster"))

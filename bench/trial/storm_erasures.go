@@ -30,7 +30,8 @@ procedures:
   replace:
     params: {round: int, text: string}
     body: |
-      upsert secrets[0] set round = (row == null || row.round < params.round ? params.round : row.round), text = (row == null || row.round < params.round ? params.text : row.text)
+      upsert secrets[0] set round = (row == null || row.round < params.round ? params.round : row.round),
+        text = (row == null || row.round < params.round ? params.text : row.text)
   keep:
     params: {n: int}
     steps:

@@ -43,7 +43,8 @@ func (r *Reader) Reset(cmd []byte) (Kind, error) {
 
 func known(kind Kind) bool {
 	switch kind {
-	case KindBatch, KindSchema, KindCheckpoint, KindBackfill, KindFinish, KindVerdict, KindLanguage, KindAssign, KindSettings, KindIncarnation, KindAccess, KindCalls, KindSkip, KindFeed, KindFormat, KindBegin, KindTick:
+	case KindBatch, KindSchema, KindCheckpoint, KindBackfill, KindFinish, KindVerdict, KindLanguage, KindAssign,
+		KindSettings, KindIncarnation, KindAccess, KindCalls, KindSkip, KindFeed, KindFormat, KindBegin, KindTick:
 		return true
 	}
 	return false

@@ -144,7 +144,8 @@ func (j *job) sortChildren(x *extra, counts []int, own, earlier map[pointer]int)
 		p := pointer{via, x.identity}
 		gone := earlier[p] + j.released[p]
 		if j.DryRun && gone >= maxCounted {
-			j.warnOnce(fmt.Sprintf("a dry run counts up to %d children of a row, so it may miss some of %s that prevent a deletion", maxCounted, via.child.name))
+			j.warnOnce(fmt.Sprintf("a dry run counts up to %d children of a row, so it may miss some of %s that prevent a deletion",
+				maxCounted, via.child.name))
 		}
 		x.Children = append(x.Children, own[p])
 		x.staying = append(x.staying, max(counts[i]-own[p]-gone, 0))

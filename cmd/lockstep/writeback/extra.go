@@ -165,7 +165,8 @@ func (j *tableJob) withoutMoved(ctx context.Context, writes []write) (rest []wri
 		}
 		if moved[i] {
 			w.detail += "; " + why
-			j.warnOnce("rows of " + j.table.name + " are overwritten although --where doesn't select them in " + j.Target + "; they may be another tenant's by now")
+			j.warnOnce("rows of " + j.table.name + " are overwritten although --where doesn't select them in " + j.Target +
+				"; they may be another tenant's by now")
 		}
 		rest = append(rest, w)
 	}

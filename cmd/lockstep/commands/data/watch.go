@@ -16,7 +16,7 @@ import (
 const watchUsage = "show a new result whenever it changes, until Ctrl-C"
 
 const watchHelp = `--watch shows an abort as a result and goes on. After the first result it does so for
-other problems of the query too, such as a retired column. It ends if the group is gone,
+other problems of the query too, such as a dropped column. It ends if the group is gone,
 or if the token is refused and its file has no new one.`
 
 // checkWatchFlags refuses the flags that a live query can't follow.

@@ -15,7 +15,7 @@ func TestAPlanMentionsDataOnlyWhereThereIsSome(t *testing.T) {
 		{"drops", "tables.t.references.r", ""},
 		{"drops", "tables.t.expires", ""},
 		{"drops", "functions.f", ""},
-		{"changes", "tables.t.columns.c", ": from replaces its value in every row"},
+		{"changes", "tables.t.columns.c", ": its value is replaced in every row"},
 		{"changes", "tables.t.columns.c.default", ""},
 	} {
 		var out strings.Builder

@@ -23,13 +23,17 @@ const (
 	measuringTime = 5 * time.Second
 )
 
-const backupRemedy = "For a copy without it, give --no-history to lockstep group fork or lockstep restore."
+const (
+	backupRemedy = "For a copy without it, give --no-history to lockstep group fork or lockstep restore."
+	unmeasured   = "The backup has history too, which may include deleted rows."
+)
 
 // PastText lists what a copy without history leaves out. It is empty if that is nothing.
 func PastText(h *api.History) string {
 	var parts []string
 	if h.SinceRevision != 0 {
-		parts = append(parts, fmt.Sprintf("earlier revisions with their deleted rows, back to revision %d of %s", h.SinceRevision, h.SinceTime.UTC().Format(time.RFC3339)))
+		since := h.SinceTime.UTC().Format(time.RFC3339)
+		parts = append(parts, fmt.Sprintf("earlier revisions with their deleted rows, back to revision %d of %s", h.SinceRevision, since))
 	}
 	if h.IDs+h.Messages+h.DeadMessages+h.Drops+h.FailedCalls == 0 {
 		return strings.Join(parts, "")
@@ -74,7 +78,8 @@ func NoteRestored(w io.Writer, r *api.Restored) {
 			fmt.Fprintln(w, "A schema change was in progress, and the new group has given it up. To get it, apply that schema again.")
 		}
 		if h.UnfinishedRuns > 0 {
-			fmt.Fprintln(w, "An unfinished run over a table keeps its params and the key at which it stands. To leave those out too, let it finish, and fork again.")
+			fmt.Fprintln(w, "An unfinished run over a table keeps its params and the key at which it stands. "+
+				"To leave those out too, let it finish, and fork again.")
 		}
 	}
 }
@@ -90,7 +95,7 @@ func NoteClusterBackup(ctx context.Context, w io.Writer, cl *client.Client) {
 	defer cancel()
 	ends, err := command.Decode[api.LogEnds](cl.LogEnds(listing))
 	if err != nil {
-		fmt.Fprintf(w, "The backup may have deleted rows in the history of its groups, which can't be measured now: %v\n", err)
+		fmt.Fprintf(w, "%s It can't be measured: %v\n", unmeasured, err)
 		return
 	}
 	var groups []string
@@ -134,8 +139,8 @@ func NoteBackup(ctx context.Context, w io.Writer, cl *client.Client, groups ...s
 	}
 	if len(unknown) > 0 {
 		first := unknown[0]
-		fmt.Fprintf(w, "The backup may have deleted rows in the history of %s that can't be measured now, such as %s: %v\n",
-			cli.Counted(len(unknown), "group"), cli.Plain(groups[first]), errs[first])
+		fmt.Fprintf(w, "%s It can't be measured for %s, such as %s: %v\n",
+			unmeasured, cli.Counted(len(unknown), "group"), cli.Plain(groups[first]), errs[first])
 	}
 }
 

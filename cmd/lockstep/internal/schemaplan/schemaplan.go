@@ -34,7 +34,7 @@ func Lines(plan *api.SchemaPlan, withBreaks bool) (lines []string) {
 			if part.what == "changes" && recomputes(plan, name) {
 				after = ": it is computed again in every row"
 			} else if part.what == "changes" && isColumn(name) {
-				after = ": from replaces its value in every row"
+				after = ": its value is replaced in every row"
 			}
 			for _, l := range plan.Lost {
 				if l.Place == name && l.Deletes == "" {
