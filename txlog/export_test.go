@@ -118,3 +118,9 @@ func InterruptWipe(h *Host, shard, replica uint64) error {
 
 // Retain makes a replica keep its log from an entry on, as for one that it sends the state.
 func Retain(g *Group, from uint64) { g.compactor.retain(from, retainTime) }
+
+// BlockRemovalOfStates acts like a replica that is starting.
+func BlockRemovalOfStates(h *Host) (release func()) {
+	h.listingSnapshots.RLock()
+	return h.listingSnapshots.RUnlock
+}

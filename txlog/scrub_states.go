@@ -210,7 +210,10 @@ func (s scrubbing) removeStatesIn(dir string) (left []string, err error) {
 		return nil, &NotScrubbedError{[]string{dir}, err}
 	}
 	if s.shards != nil && !slices.Contains(s.shards, key.shard) {
-		return nil, nil
+		// Only a group that still runs here may keep its states. Those of a removed replica must be gone.
+		if wiped, err := s.isWiped(key); err != nil || !wiped {
+			return nil, err
+		}
 	}
 	snapshots, err := folders(s.fs, dir, "snapshot-*")
 	for _, folder := range snapshots {

@@ -247,6 +247,23 @@ func TestScrubRemovesWipedReplicas(t *testing.T) {
 	}
 }
 
+func TestAScrubForOneGroupWaitsForTheStatesOfADeletedOne(t *testing.T) {
+	e := newErasing(t, vfs.Default)
+	e.commit(e.start(2, e.machine(2)), "first")
+	state := e.plantState(2, 1000, "-2.receiving")
+	e.must(errors.Join(e.host().StopGroup(e.Context(), 2), txlog.InterruptWipe(e.host(), 2, 1)))
+	release := txlog.BlockRemovalOfStates(e.host())
+	err := e.host().Scrub(briefly(t), 3)
+	release()
+	if err == nil {
+		t.Error("the scrub has succeeded, although it couldn't remove the state")
+	}
+	e.must(e.host().Scrub(e.Context(), 3))
+	if _, err := os.Stat(state); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the state is still there: %v", err)
+	}
+}
+
 // briefly returns a context for a call that can't succeed.
 func briefly(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
