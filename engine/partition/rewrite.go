@@ -12,7 +12,8 @@ import (
 // pin or cached row is that old. Freed memory is not overwritten.
 //
 // Views from before the switch get a minute to end. Pinned views, frozen states, snapshots for other replicas
-// and content digests get an hour. Rewrite waits for them, and afterwards they fail with store.ErrRewritten.
+// and content digests that have begun get an hour.
+// Rewrite waits for them, and afterwards they fail with store.ErrRewritten.
 // Idle pins expire as usual, so that an export can go on with its next table.
 //
 // Close and RecoverFromSnapshot cancel it. After an error it can be repeated: see store.Store.Rewrite.

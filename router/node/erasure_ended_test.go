@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"lockstep/engine"
 	"lockstep/router/api"
@@ -43,15 +42,21 @@ func testAListedPlaceStaysListedUntilAnErasureCoversItsEnd(t *testing.T) {
 		}
 	}
 
-	staysIdle(t, 5*time.Second) // the forks are then clearly older than the next erasure
+	n1.must("POST", "/v1/groups", `{"name": "late", "nodes": ["n1"]}`) // a namesake's backups must not be listed
+	n1.must("PUT", "/v1/groups/late/schema", erasedSchema)
+	n1.run("/v1/tasks/backup/run?group=late", 200)
 	n1.beginErasure()
 	e = n1.erasureIs(api.ErasureDone)
 	if len(e.Remains) != 1 || !listsPlace(e, api.RemainsInForkBackups, n1.cfg.BackupDir) || !strings.Contains(e.Remains[0].Do, "early") {
 		t.Errorf("only the backup of a deleted fork remains, but the status is %+v", e)
 	}
-	for _, path := range p.filesWith(p.values[0]) {
-		if filepath.Dir(path) != n1.cfg.BackupDir {
-			t.Errorf("the call is still in %s", path)
-		}
+	if files := p.filesWith(p.values[0]); len(files) != 1 || filepath.Dir(files[0]) != n1.cfg.BackupDir {
+		t.Errorf("only that backup must have the call, but it is in %q", files)
+	}
+
+	admin, tenant := n1.grant("", "admin", "admin"), n1.grant("", "tenant", "operator@bank")
+	n1.enableAuthentication(admin)
+	if text := n1.answers(tenant, "GET", erasurePath, "", 200); strings.Contains(text, "early") || !strings.Contains(text, api.RemainsInForkBackups) {
+		t.Errorf("a tenant must learn of the backup, but not the name: %s", text)
 	}
 }

@@ -194,6 +194,7 @@ var alertCases = []alertCase{{
 	name:  "an erasure isn't done after two days",
 	fires: []string{"LockstepErasureOverdue"},
 	config: func(cfg *node.Config) {
+		sinceErasure.Store(0)
 		cfg.Overrides.Wall = func() time.Time { return time.Now().Add(time.Duration(sinceErasure.Load())) }
 	},
 	once: func(c *faultyCluster) {

@@ -236,7 +236,7 @@ func (au *Authority) hasAccessTable(cat *catalog.Catalog, g catalog.Group) bool 
 		au.Monitor.AskStatus(p.Node)
 		if r, ok := au.Monitor.PeerReport(p.Node); ok {
 			at := r.Groups[g.Name]
-			hasBegun := at.Revision > 0 || at.Leader != "" && !at.CatchingUp // a group without a schema has no revision
+			hasBegun := at.Revision > 0 || (at.Leader != "" && !at.CatchingUp) // a group without a schema has no revision
 			if hasBegun && follows(at.Access, at.AccessPrint) {
 				return true
 			}

@@ -33,6 +33,9 @@ type Recovery struct {
 	api.Recovered
 }
 
+// NewShard returns the shard that the recovery has given its group.
+func (r Recovery) NewShard() uint64 { return r.shard }
+
 func (c *Catalog) addRecovery(row value.Value) error {
 	r := Recovery{Group: Text(row, "group"), shard: uint64(Number(row, "shard"))}
 	var plan struct {

@@ -3,23 +3,29 @@ package erasure
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/prose"
 	"lockstep/router/api"
+	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
 )
 
-// forkMargin allows for the catalog's clock. It is short, because users delete a temporary fork and erase at once.
-const forkMargin = 3 * time.Second
-
-// forks names the groups that were made of a state from before an erasure, also through other forks.
+// forks has the groups that were made of a state from before an erasure, also through other forks.
 type forks struct {
 	existing []string
-	deleted  []string
-	// madeSince are younger than the erasure, so it doesn't remember them. They may exist or not.
-	madeSince []string
+	deleted  []deletedFork
+}
+
+// deletedFork is one log of a fork that is deleted. Another group may have taken its name.
+type deletedFork struct {
+	Name  string `json:"name"`
+	Shard uint64 `json:"shard"`
+}
+
+// owns reports whether a backup may be this fork's. The files of earlier releases name no shard.
+func (d deletedFork) owns(b backups.Backup) bool {
+	return b.Group == d.Name && (b.Shard == d.Shard || b.Shard == 0)
 }
 
 // forksOf finds them in the catalog. That has only the name of a source, so a namesake's forks are included.
@@ -47,15 +53,19 @@ func forksOf(cat *catalog.Catalog, group string, e engine.Erasure) (f forks) {
 		}
 	}
 	for _, r := range cat.Recoveries {
-		if r.Group == group || !inherits(r.Recovered) {
-			continue
-		}
-		if !slices.Contains(f.existing, r.Group) && !slices.Contains(f.deleted, r.Group) {
-			f.deleted = append(f.deleted, r.Group)
-		}
-		if r.Time.Add(forkMargin).UnixMilli() > e.BeganMillis {
-			f.madeSince = append(f.madeSince, r.Group)
+		isRebuiltFork := r.Backup == "" && hasData[r.Group]
+		_, exists := cat.Continuing(r.NewShard())
+		if !exists && r.Group != group && (inherits(r.Recovered) || isRebuiltFork) {
+			f.deleted = append(f.deleted, deletedFork{Name: r.Group, Shard: r.NewShard()})
 		}
 	}
 	return f
+}
+
+// lastForkShard returns a shard below those of all later forks.
+func lastForkShard(cat *catalog.Catalog) (last uint64) {
+	for _, r := range cat.Recoveries {
+		last = max(last, r.NewShard())
+	}
+	return last
 }

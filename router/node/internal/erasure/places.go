@@ -24,6 +24,7 @@ type place struct {
 }
 
 // placeOf leaves out the name of a run. A statement may have values, which the erasure's own record must not keep.
+// A run that finishes stays the same place.
 func placeOf(kind, name string) place {
 	if kind == engine.LeftUnfinishedRuns || kind == engine.LeftFinishedRuns {
 		return place{Kind: engine.LeftUnfinishedRuns}
@@ -56,29 +57,40 @@ func presentPlaces(ctx context.Context, view *partition.View, cat *catalog.Catal
 			all = append(all, p)
 		}
 	}
-	if !isComplete || len(all) > maxPlaces {
-		all = append(all[:min(len(all), maxPlaces)], place{Kind: api.RemainsUnnamed})
-	}
-	return all, nil
+	return limited(all, isComplete), nil
 }
 
-func encodePlaces(all []place) string {
-	if len(all) == 0 {
-		return ""
+// limited keeps the first places, and notes if there are others.
+func limited(all []place, isComplete bool) []place {
+	if isComplete && len(all) <= maxPlaces {
+		return all
 	}
-	text, _ := json.Marshal(all) // strings can't fail
+	return append(all[:min(len(all), maxPlaces)], place{Kind: api.RemainsUnnamed})
+}
+
+// beginning is what an erasure keeps in its field Places.
+type beginning struct {
+	Places []place `json:"places,omitempty"`
+	// LastForkShard tells the forks that are younger than the erasure, whatever the clocks say.
+	LastForkShard uint64 `json:"last_fork_shard,omitempty"`
+}
+
+func (b beginning) encode() string {
+	text, _ := json.Marshal(b) // its types can't fail
 	return string(text)
 }
 
 // placesOf returns the places that an erasure remembers, and the forks that have come and gone since it began.
-func placesOf(e engine.Erasure, f forks) (all []place, err error) {
-	if e.Places != "" {
-		if err := json.Unmarshal([]byte(e.Places), &all); err != nil {
-			return nil, fmt.Errorf("reading the places of the erasure at revision %d: %w", e.Mark, err)
-		}
+func placesOf(e engine.Erasure, deleted []deletedFork) ([]place, error) {
+	var b beginning
+	if err := json.Unmarshal([]byte(e.Places), &b); err != nil {
+		return nil, fmt.Errorf("reading the places of the erasure at revision %d: %w", e.Mark, err)
 	}
-	for _, name := range f.madeSince {
-		all = append(all, place{Kind: api.RemainsInFork, Name: name})
+	all := b.Places
+	for _, fork := range deleted {
+		if fork.Shard > b.LastForkShard {
+			all = append(all, place{Kind: api.RemainsInFork, Name: fork.Name})
+		}
 	}
 	return all, nil
 }
@@ -99,7 +111,7 @@ func (p place) advice() string {
 	case api.RemainsInSharingGroup:
 		return "it has the params and results of transactions across groups: erase it too"
 	case api.RemainsUnnamed:
-		return "there were too many to note: erase again, and also erase all groups that share transactions with this one"
+		return "there were too many to note: erase all groups that share transactions with this one, and erase again after old messages and calls have ended"
 	}
 	return "ended after this erasure began, so files may still have it: erase again"
 }

@@ -2,6 +2,7 @@ package erasure
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -35,10 +36,14 @@ func elsewhere(cat *catalog.Catalog, group string, f forks) (all []api.Remainder
 	return all
 }
 
-// setAside lists this node's folders with earlier states of the group.
+// setAside lists this node's folders with earlier states of the group, or of its deleted forks.
 func (s *Service) setAside(q question) (all []api.Remainder) {
 	node := s.Self.Config.Name
-	folders, err := s.Dir.KeptStates(s.cleaner.shardsOf(q))
+	shards := s.cleaner.shardsOf(q)
+	for _, fork := range q.DeletedForks {
+		shards = append(shards, fork.Shard)
+	}
+	folders, err := s.Dir.KeptStates(shards)
 	if err != nil {
 		all = append(all, api.Remainder{Kind: api.RemainsSetAside, Node: node, Do: "the data folder can't be listed: " + err.Error()})
 	}
@@ -54,31 +59,36 @@ func (s *Service) setAside(q question) (all []api.Remainder) {
 // oldBackups lists the places in which this node finds backups from before the erasure, or those of deleted forks.
 func (s *Service) oldBackups(ctx context.Context, q question) (all []api.Remainder) {
 	node := s.Self.Config.Name
-	byPlace, err := s.Backups.FilesOf(ctx, append([]string{q.Group}, q.DeletedForks...))
+	groups := []string{q.Group}
+	for _, fork := range q.DeletedForks {
+		groups = append(groups, fork.Name)
+	}
+	byPlace, err := s.Backups.FilesOf(ctx, groups)
 	if err != nil {
 		all = append(all, api.Remainder{Kind: api.RemainsInBackups, Node: node, Do: "they can't be listed: " + err.Error()})
 	}
 	for _, place := range slices.Sorted(maps.Keys(byPlace)) {
-		byGroup := map[string][]backups.Backup{}
-		for _, f := range byPlace[place] {
-			byGroup[f.Group] = append(byGroup[f.Group], f)
-		}
-		if count := suspects(byGroup[q.Group], q.Erasure); count > 0 {
+		own := filtered(byPlace[place], func(b backups.Backup) bool { return b.Group == q.Group })
+		if count := suspects(own, q.Erasure); count > 0 {
 			all = append(all, api.Remainder{
 				Kind: api.RemainsInBackups, Name: place, Node: node, Count: count,
 				Do: "they go when newer ones replace them: backup.keep and backup.max_age say when",
 			})
 		}
 		for _, fork := range q.DeletedForks {
-			if count := int64(len(byGroup[fork])); count > 0 {
+			if left := filtered(byPlace[place], fork.owns); len(left) > 0 {
 				all = append(all, api.Remainder{
-					Kind: api.RemainsInForkBackups, Name: place, Node: node, Count: count,
-					Do: "nothing replaces the last backup of " + fork + ": remove its files",
+					Kind: api.RemainsInForkBackups, Name: place, Node: node, Count: int64(len(left)),
+					Do: fmt.Sprintf("nothing replaces them: remove %s and the other files of %s with the same -s number", left[0].Name, fork.Name),
 				})
 			}
 		}
 	}
 	return all
+}
+
+func filtered(all []backups.Backup, isWanted func(backups.Backup) bool) []backups.Backup {
+	return slices.DeleteFunc(slices.Clone(all), func(b backups.Backup) bool { return !isWanted(b) })
 }
 
 // suspects counts the files before the first full backup of the erased state. The log that leads to it may begin before the mark.

@@ -34,14 +34,24 @@ func TestForksAreListedIfTheyHaveAnEarlierState(t *testing.T) {
 	if want := []string{"grandchild", "bare-early", "with-past"}; !slices.Equal(got.existing, want) {
 		t.Errorf("got %v, want %v", got.existing, want)
 	}
-	if !slices.Equal(got.deleted, []string{"deleted"}) || got.madeSince != nil {
-		t.Errorf("got %+v", got)
+}
+
+func TestTooManyPlacesAreNotDroppedSilently(t *testing.T) {
+	unnamed := place{Kind: api.RemainsUnnamed}
+	if got := limited(make([]place, maxPlaces), true); slices.Contains(got, unnamed) {
+		t.Error("all places fit, but the list says otherwise")
+	}
+	if got := limited(make([]place, maxPlaces+5), true); len(got) != maxPlaces+1 || got[maxPlaces] != unnamed {
+		t.Errorf("too many places became %v", got)
+	}
+	if got := limited(nil, false); !slices.Equal(got, []place{unnamed}) {
+		t.Errorf("an incomplete search became %v", got)
 	}
 }
 
 func TestAnErasureRemembersNoStatement(t *testing.T) {
 	run := placeOf(engine.LeftUnfinishedRuns, "delete from people where name = 'Ann'")
-	remembered, err := placesOf(engine.Erasure{Places: encodePlaces([]place{run})}, forks{})
+	remembered, err := placesOf(engine.Erasure{Places: beginning{Places: []place{run}}.encode()}, nil)
 	if err != nil || !slices.Equal(remembered, []place{{Kind: engine.LeftUnfinishedRuns}}) {
 		t.Fatalf("it remembers %+v, %v", remembered, err)
 	}

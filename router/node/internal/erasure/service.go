@@ -80,8 +80,8 @@ type question struct {
 	// Clean orders the node to do its part. List asks for the places on it that no erasure cleans.
 	Clean bool `json:"clean,omitempty"`
 	List  bool `json:"list,omitempty"`
-	// DeletedForks are the groups whose backups belong on that list too.
-	DeletedForks []string `json:"deleted_forks,omitempty"`
+	// DeletedForks may have left backups and set-aside data, which belong on that list too.
+	DeletedForks []deletedFork `json:"deleted_forks,omitempty"`
 }
 
 type answer struct {

@@ -80,8 +80,9 @@ func (s *Service) beginning(ctx context.Context, c *replica.Replica) (program.Ty
 		return program.Typed{}, err
 	}
 	defer view.Close()
-	places, err := presentPlaces(ctx, view, s.Catalog.Current(), c.Group)
-	return engine.BeginErasure(encodePlaces(places)), err
+	cat := s.Catalog.Current()
+	places, err := presentPlaces(ctx, view, cat, c.Group)
+	return engine.BeginErasure(beginning{Places: places, LastForkShard: lastForkShard(cat)}.encode()), err
 }
 
 // Status implements erasureroutes.Eraser.
@@ -131,7 +132,7 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 	}
 	cat := s.Catalog.Current()
 	forks := forksOf(cat, c.Group, e)
-	places, err := placesOf(e, forks)
+	places, err := placesOf(e, forks.deleted)
 	if err != nil {
 		return api.Erasure{}, err
 	}
