@@ -40,7 +40,7 @@ func InTransaction[T any](ctx context.Context, c *Client, group, id string, f fu
 		began, tx := time.Now(), c.Begin(ctx, group, id)
 		id, tx.isManaged = tx.id, true
 		err := fn.attempt(ctx, tx)
-		if p, ok := errors.AsType[*Problem](err); ok && p.Code == codeResultsChanged && fn.mayRerun {
+		if p, ok := errors.AsType[*Problem](err); ok && isConflict(p) && fn.mayRerun {
 			took := time.Since(began)
 			pause := rerunPause(fn.Attempts, took)
 			if time.Until(deadline) > pause+took+rerunRoom && sleep.For(ctx, pause) {
@@ -57,6 +57,12 @@ func InTransaction[T any](ctx context.Context, c *Client, group, id string, f fu
 		}
 		return fn.Finished, err
 	}
+}
+
+// isConflict reports whether an attempt has met another transaction. A node answers contended if its time
+// runs out before it has seen which result has changed.
+func isConflict(p *Problem) bool {
+	return p.Code == codeResultsChanged || p.Code == "contended" && !p.Recorded()
 }
 
 // rerunPause spreads the attempts of rivals over a time that doubles with each conflict.

@@ -103,6 +103,20 @@ class Transaction(Blocking, unittest.TestCase):
         finished = behind.transaction(self.function(work))
         self.assertEqual((finished.value, finished.attempts, self.balance()), (1, 2, 1))
 
+    def test_a_contended_commit_runs_the_function_again(self):
+        refused = []
+
+        def script(exchange):
+            if exchange.path.endswith("/execute") and not refused:
+                refused.append(exchange.path)
+                exchange.answer({"status": 409, "code": "contended", "outcome": "unknown"}, 409)
+            else:
+                exchange.answer(*pass_on(exchange.path, exchange.body))
+
+        behind = self.client(Mock(self, script).address).group("main")
+        finished = behind.transaction(self.function(self.increment))
+        self.assertEqual((finished.value, finished.attempts, self.balance()), (1, 2, 1))
+
 
 class AsyncTransaction(Async, Transaction):
     def test_statements_keep_their_order_and_nest(self):

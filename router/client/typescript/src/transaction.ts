@@ -365,7 +365,7 @@ class Attempts<T> {
     try {
       outcome = await attempt.commit();
     } catch (error) {
-      this.mayRerun = hasCode(error, "results_changed");
+      this.mayRerun = isConflict(error);
       if (error instanceof LockstepError && error.recorded) this.#inFlight.clear();
       else if (error instanceof LockstepError && error.outcome === "not_applied") this.#inFlight.delete(attempt.name);
       else this.#isUnanswered = !this.mayRerun;
@@ -408,6 +408,10 @@ class Attempts<T> {
     return new LockstepError(problem, { cause });
   }
 }
+
+/** A node answers `contended` if its time runs out before it has seen which result has changed. */
+const isConflict = (error: unknown): boolean =>
+  error instanceof LockstepError && !error.recorded && ["results_changed", "contended"].includes(error.code);
 
 /** Spreads the attempts of rivals over a time that doubles with each conflict. */
 const rerunPause = (conflicts: number, attemptTook: number): number =>

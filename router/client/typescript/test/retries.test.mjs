@@ -5,7 +5,7 @@ import net from "node:net";
 import { describe, it } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { Client } from "lockstep-client";
-import { collect, listen, mock } from "./support.mjs";
+import { collect, listen, mock, problem, sendJson } from "./support.mjs";
 
 const file = new URL("../../testdata/retries.json", import.meta.url);
 const { responses, cases, ...unknownSections } = JSON.parse(readFileSync(file));
@@ -168,4 +168,17 @@ describe("nearby servers", () => {
     assert.throws(() => new Client({ servers: "127.0.0.1:1", nearby: "127.0.0.1:2" }), /is not one of the servers/);
     assert.throws(() => new Client({ servers: "127.0.0.1:1", nearby: true }), /take addresses/);
   });
+});
+
+it("a function runs again after a contended commit", async (t) => {
+  let commits = 0;
+  const server = await mock(t, ({ body }, response) => {
+    if (commits++ === 0) return sendJson(response, problem("contended", { status: 409, outcome: "unknown" }), 409);
+    sendJson(response, { id: "mine", revision: 1, status: "committed", result: { attempt: JSON.parse(body).attempt } });
+  });
+  const client = new Client({ servers: [server] });
+  t.after(() => client.close());
+  let calls = 0;
+  const { value } = await client.group("shop").transaction(() => ++calls, { id: "mine" });
+  assert.equal(value, 2);
 });

@@ -334,7 +334,8 @@ class _Attempts(Generic[T]):
         try:
             outcome = await tx._commit()
         except LockstepError as error:
-            self.may_rerun = error.code == _DIFFERENCE
+            # A node answers contended if its time runs out before it has seen a difference.
+            self.may_rerun = error.code == _DIFFERENCE or isinstance(error, Contended)
             if isinstance(error, Aborted):
                 self._in_flight.clear()
             elif error.outcome == "not_applied":
