@@ -143,7 +143,10 @@ func (m *Machine) rememberConversions(old *program.Compiled) {
 	if old != nil {
 		before = old.Schema
 	}
-	if m.format >= FormatUpkeep || m.compiled.Language >= lang.UpkeepVersion {
+	switch {
+	case m.format >= FormatTenants:
+		m.compiled.RememberEvenly(before, m.revision, m.nowMillis, m.drops.keeps)
+	case m.format >= FormatUpkeep || m.compiled.Language >= lang.UpkeepVersion:
 		m.compiled.Remember(before, m.revision, m.nowMillis, m.drops.keeps)
 	}
 }

@@ -394,3 +394,22 @@ procedures:
 		}
 	}
 }
+
+func TestAFullHistoryKeepsTheConversionsOfQuietColumns(t *testing.T) {
+	const busyColumns, rounds = 100, 11 // more than the 1,000 that a group remembers
+	withBusy := func(net string, round int) string {
+		columns := []string{net}
+		for i := range busyColumns {
+			columns = append(columns, fmt.Sprintf("c%d: {type: int, default: 0, from: old.id + %d}", i, round))
+		}
+		return orders(strings.Join(columns, ", "))
+	}
+	l := newLab(t, engine.FormatTenants, orders(netPlain))
+	l.must(l.send("root", twoRows))
+	l.mustChange(orders(netCents))
+	for round := range rounds {
+		l.mustChange(withBusy(netPlain, round))
+	}
+	l.mustChange(withBusy(netCents, rounds))
+	l.wantIn(fmt.Sprint(l.scan("t")[0]), "net:1000]")
+}

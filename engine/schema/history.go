@@ -170,8 +170,47 @@ func (s *Schema) mayLackHistory(t *Table) bool {
 }
 
 // Remember gives s the history of old, and the conversions between the two. restorable reports whether
-// a dropped column can come back. Remember must be called before s is shared.
+// a dropped column can come back. Remember must be called before s is shared. A full history loses its oldest conversions.
 func (s *Schema) Remember(old *Schema, revision uint64, atMillis int64, restorable func(table, column uint32) bool) {
+	s.remember(old, revision, atMillis, restorable, func(all []Converted) []int { return make([]int, len(all)) })
+}
+
+// RememberEvenly is like Remember, but a full history loses the oldest conversions of the columns that have most.
+// So a busy column doesn't make the group forget the only conversion of another, and then repeat it.
+func (s *Schema) RememberEvenly(old *Schema, revision uint64, atMillis int64, restorable func(table, column uint32) bool) {
+	s.remember(old, revision, atMillis, restorable, laterOfSameColumn)
+}
+
+// laterOfSameColumn returns for each conversion how many of its column follow it.
+func laterOfSameColumn(all []Converted) []int {
+	later, seen := make([]int, len(all)), map[[2]uint32]int{}
+	for i, c := range slices.Backward(all) {
+		column := [2]uint32{c.Table, c.Column}
+		later[i] = seen[column]
+		seen[column]++
+	}
+	return later
+}
+
+// trim forgets the conversions that don't fit: those with the highest rank, and among those the oldest.
+func (h *History) trim(ranks []int) {
+	order := make([]int, len(h.Conversions))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(ranks[b], ranks[a]) })
+	excess := max(0, len(order)-maxHistory)
+	for _, i := range order[:excess] {
+		h.Incomplete = append(h.Incomplete, h.Conversions[i].Table)
+	}
+	var kept []Converted
+	for _, i := range slices.Sorted(slices.Values(order[excess:])) {
+		kept = append(kept, h.Conversions[i])
+	}
+	h.Conversions = kept
+}
+
+func (s *Schema) remember(old *Schema, revision uint64, atMillis int64, restorable func(table, column uint32) bool, rank func([]Converted) []int) {
 	var h History
 	if old != nil {
 		h = s.continueHistory(old, revision, atMillis)
@@ -182,8 +221,8 @@ func (s *Schema) Remember(old *Schema, revision uint64, atMillis int64, restorab
 	})
 	s.Layout.History = h
 	h.Conversions = s.withImplied()
-	for ; len(h.Conversions) > maxHistory; h.Conversions = h.Conversions[1:] {
-		h.Incomplete = append(h.Incomplete, h.Conversions[0].Table)
+	if len(h.Conversions) > maxHistory {
+		h.trim(rank(h.Conversions))
 	}
 	h.Incomplete = slices.Compact(slices.Sorted(slices.Values(h.Incomplete)))
 	s.Layout.History = h
