@@ -60,3 +60,38 @@ func testAListedPlaceStaysListedUntilAnErasureCoversItsEnd(t *testing.T) {
 		t.Errorf("a tenant must learn of the backup, but not the name: %s", text)
 	}
 }
+
+func TestTheLogOfSetAsideDataIsNotForgotten(t *testing.T) {
+	simulate(t, testTheLogOfSetAsideDataIsNotForgotten)
+}
+
+// n2 returns with a copy from before a recovery. It keeps that log until after it has cleaned its files.
+func testTheLogOfSetAsideDataIsNotForgotten(t *testing.T) {
+	p := newPlantation(t, 3, 2, fastTicks)
+	n1, n2 := p.nodes[0], p.nodes[1]
+	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
+	key := p.plantIn("n2/raft/", "a deleted row")
+	p.put("people", key)
+	p.remove("people", key)
+	p.must("POST", "/verify", "") // n2 has it all
+	n2.crash()
+	n1.rebuild("bank")
+	p.halt.Store(new(func(node, step string) bool { return node == "n2" && strings.HasPrefix(step, "remove the log") }))
+	n2.start()
+	n1.beginErasure()
+	if e := n1.erasureIs(api.ErasureDone); !listsPlace(e, api.RemainsSetAside, "aside/2-2") {
+		t.Fatalf("the status lists only %+v", e.Remains)
+	}
+
+	p.halt.Store(nil)
+	n1.awaitAside()
+	p.wantFound(p.values)
+	e := n1.erasure()
+	if !listsPlace(e, api.RemainsSetAside, "raft") {
+		t.Errorf("the files of n2's log have the row, but the status lists only %+v", e.Remains)
+	}
+	n1.beginErasure()
+	if e = n1.erasureIs(api.ErasureDone); len(e.Remains) > 0 || p.filesWith(p.values[0]) != nil {
+		t.Errorf("after the next erasure, %+v remains, and the row is in %q", e.Remains, p.filesWith(p.values[0]))
+	}
+}

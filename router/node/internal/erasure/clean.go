@@ -34,6 +34,8 @@ type note struct {
 	Mark uint64 `json:"mark"`
 	// Replica is the copy that the node had, or 0. Another one may have been sent the old log.
 	Replica uint64 `json:"replica"`
+	// AsideLogs were spared, because they belong to set-aside data. If one is removed later, the log's files still have its bytes.
+	AsideLogs []datadir.ReplicaID `json:"aside_logs,omitempty"`
 }
 
 // job is this node's part in one erasure.
@@ -85,12 +87,23 @@ func (k *cleaner) progress(q question) (isDone bool, detail string) {
 		return false, stopped.Error()
 	case q.Erasure.ReadyRevision == 0:
 		return false, ""
-	case n.Mark >= q.Erasure.Mark && (id == 0 || id == n.Replica):
+	case n.Mark >= q.Erasure.Mark && (id == 0 || id == n.Replica) && !k.hasRemovedAny(n.AsideLogs):
 		return true, ""
 	case j != nil:
 		return false, j.detail
 	}
 	return false, "it hasn't begun"
+}
+
+func (k *cleaner) hasRemovedAny(logs []datadir.ReplicaID) bool {
+	return slices.ContainsFunc(logs, func(r datadir.ReplicaID) bool { return !k.Replicas.Logs().HasData(r.Shard, r.Replica) })
+}
+
+// hasRemovedSparedLog reports whether the log of the group's set-aside data has gone since this node last cleaned its files.
+func (k *cleaner) hasRemovedSparedLog(q question) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.ContainsFunc(k.shardsOf(q), func(shard uint64) bool { return k.hasRemovedAny(k.notes[shard].AsideLogs) })
 }
 
 // checkStoppedCopies names the state of a copy that doesn't run. The node is about to start it, wipe it or set it aside.
@@ -210,7 +223,8 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	if err := k.begin(j, "it cleans the files of its logs"); err != nil {
 		return err
 	}
-	if err := k.clearBareLogs(ctx, j.question); err != nil {
+	asideLogs, err := k.clearBareLogs(ctx, j.question)
+	if err != nil {
 		return err
 	}
 	if err := k.Replicas.Logs().Scrub(ctx, k.shardsOf(j.question)...); err != nil {
@@ -224,12 +238,18 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	if now, _ := k.replicaOf(j.question); now != c {
 		return errors.New("its copy has changed meanwhile, so it begins again")
 	}
-	return k.changeNotes(func(notes map[uint64]note) { notes[j.Shard] = note{Mark: j.Erasure.Mark, Replica: id} })
+	return k.changeNotes(func(notes map[uint64]note) {
+		for _, shard := range k.shardsOf(j.question) {
+			delete(notes, shard)
+		}
+		notes[j.Shard] = note{Mark: j.Erasure.Mark, Replica: id, AsideLogs: asideLogs}
+	})
 }
 
 // clearBareLogs deals with the group's logs that have no state, because neither a cut nor the status reaches them.
 // A recovery leaves one on its source, and the rebuilt group has all of that. Any other may have commits that the group lacks.
-func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
+// It returns the logs of set-aside data, which stay.
+func (k *cleaner) clearBareLogs(ctx context.Context, q question) (asideLogs []datadir.ReplicaID, err error) {
 	cat, logs := k.Catalog.Current(), k.Replicas.Logs()
 	g, _ := cat.Group(q.Group)
 	var source datadir.ReplicaID
@@ -239,28 +259,30 @@ func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 	for _, shard := range k.shardsOf(q) {
 		replicas, err := logs.LogsOf(shard)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		aside, err := k.Dir.Aside(shard)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, id := range replicas {
 			r := datadir.ReplicaID{Shard: shard, Replica: id}
 			wasSource := r == source || cat.WasSource(shard, id)
 			switch {
-			case k.Dir.Has(shard, id), slices.Contains(aside, r):
+			case slices.Contains(aside, r):
+				asideLogs = append(asideLogs, r)
+			case k.Dir.Has(shard, id):
 			case wasSource && !k.Replicas.IsSeed(cat, r):
 				if err := logs.RemoveData(ctx, shard, id); err != nil {
-					return fmt.Errorf("removing the log from before the group's recovery: %w", err)
+					return nil, fmt.Errorf("removing the log from before the group's recovery: %w", err)
 				}
 				k.Self.Log.Info("deleted the log that a recovery has left", "group", q.Group, "shard", shard, "replica", id)
 			default:
-				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(shard, id))
+				return nil, fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(shard, id))
 			}
 		}
 	}
-	return nil
+	return asideLogs, nil
 }
 
 func (k *cleaner) cleanCopy(ctx context.Context, j *job, c *replica.Replica) error {
@@ -307,15 +329,17 @@ func (k *cleaner) rewrite(ctx context.Context, j *job, c *replica.Replica) error
 	return nil
 }
 
-// noteReplica forgets a shard's note when the node gets another copy. That may be gone again before anyone asks.
+// noteReplica forgets a shard's mark when the node gets another copy. That may be gone again before anyone asks.
 func (k *cleaner) noteReplica(c *replica.Replica) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if n, ok := k.notes[c.Shard]; !ok || c.Log == nil || n.Replica == c.Log.Replica() {
+	n := k.notes[c.Shard]
+	if n.Mark == 0 || c.Log == nil || n.Replica == c.Log.Replica() {
 		return
 	}
-	if err := k.changeNotes(func(notes map[uint64]note) { delete(notes, c.Shard) }); err != nil {
-		delete(k.notes, c.Shard)
+	unmarked := note{AsideLogs: n.AsideLogs}
+	if err := k.changeNotes(func(notes map[uint64]note) { notes[c.Shard] = unmarked }); err != nil {
+		k.notes[c.Shard] = unmarked
 		k.Self.Log.Warn("this node can't update its note of an erasure", "group", c.Group, "reason", err)
 	}
 }
@@ -323,7 +347,10 @@ func (k *cleaner) noteReplica(c *replica.Replica) {
 // changeNotes stores a change before anyone sees it. The caller holds k.mu.
 func (k *cleaner) changeNotes(change func(map[uint64]note)) error {
 	notes, cat := maps.Clone(k.notes), k.Catalog.Current()
-	maps.DeleteFunc(notes, func(shard uint64, _ note) bool { return cat.GroupOf(shard) == "" })
+	maps.DeleteFunc(notes, func(shard uint64, _ note) bool {
+		_, exists := cat.Continuing(shard)
+		return !exists
+	})
 	change(notes)
 	if err := k.Dir.WriteJSON(filepath.Join(k.Dir.Path, notesFile), notes, true); err != nil {
 		return fmt.Errorf("writing %s: %w", notesFile, err)

@@ -12,6 +12,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
 )
 
 // clockMargin allows for a backup that was dated by another clock than the erasure.
@@ -51,6 +52,12 @@ func (s *Service) setAside(q question) (all []api.Remainder) {
 		all = append(all, api.Remainder{
 			Kind: api.RemainsSetAside, Name: folder, Node: node,
 			Do: "lockstep status says if it has anything that the group lacks, and how to discard it",
+		})
+	}
+	if s.cleaner.hasRemovedSparedLog(q) {
+		all = append(all, api.Remainder{
+			Kind: api.RemainsSetAside, Name: datadir.RaftDir, Node: node,
+			Do: "its log was removed after this node had cleaned its files, so those may still have it: erase again",
 		})
 	}
 	return all
