@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -87,9 +88,8 @@ func (e *eraser) plant(group string) *secret {
 	s := e.secrets[group]
 	e.execute(group, writeRow, s.value)
 	e.execute(group, "delete from writes where id = ?", s.value)
-	others := e.shardsBesides(group)
 	hasIt := func(m *machine) bool {
-		files, err := m.filesWith(s.value, others)
+		files, err := m.filesWith(s.value)
 		e.must(err)
 		return len(files) > 0
 	}
@@ -204,12 +204,11 @@ func (e *eraser) checkGone(group string, status api.Erasure) {
 	if s == nil {
 		return
 	}
-	others := e.shardsBesides(group)
 	for _, m := range e.machinesThatAre(inService) {
 		isNamed := slices.ContainsFunc(status.Remains, func(r api.Remainder) bool {
 			return r.Node == m.name && (r.Kind == api.RemainsSetAside || r.Kind == api.RemainsOnNode)
 		})
-		files, err := m.filesWith(s.value, others)
+		files, err := m.filesWith(s.value)
 		e.must(err)
 		if len(files) > 0 && !isNamed {
 			e.fail(fmt.Errorf("not erased: %s has the secret of %s in %v, and the status is %+v", m, group, files, status))
@@ -218,44 +217,41 @@ func (e *eraser) checkGone(group string, status api.Erasure) {
 	e.tell("%s has erased its secret, up to revision %d", group, status.Revision)
 }
 
-// shardsBesides returns the present shards of all other groups.
-func (e *eraser) shardsBesides(group string) (shards []uint64) {
-	var ends api.LogEnds
-	e.until("the groups' shards are known", func() error {
-		return e.request(func(ctx context.Context, c *client.Client) error {
-			doc, err := c.LogEnds(ctx)
-			if err != nil {
-				return err
-			}
-			return json.Unmarshal(doc, &ends)
-		})
-	})
-	for _, g := range ends.Groups {
-		if g.Group != group {
-			shards = append(shards, g.Shard)
-		}
-	}
-	return shards
-}
-
-// filesWith returns the files of the machine's logs and stores that have a value. It passes over the states
-// that other groups receive, because the search can't decode them and an erasure doesn't wait for them.
-func (m *machine) filesWith(value string, others []uint64) ([]string, error) {
+// filesWith returns the files of the machine's logs and stores that have a value.
+func (m *machine) filesWith(value string) ([]string, error) {
 	folder := m.snapshot()
 	defer os.RemoveAll(folder)
-	for _, shard := range others {
-		states, _ := filepath.Glob(filepath.Join(folder, datadir.RaftDir, "*", "*", "snapshot-part-*", fmt.Sprintf("snapshot-%d-*", shard)))
-		for _, path := range states {
-			m.life.must(os.RemoveAll(path))
-		}
-	}
-	files, err := txlogtest.Search(filepath.Join(folder, datadir.RaftDir), []byte(value))
+	files, err := takeStatesWith(folder, value)
 	if err != nil {
 		return nil, err
 	}
+	inLogs, err := txlogtest.Search(filepath.Join(folder, datadir.RaftDir), []byte(value))
+	if err != nil {
+		return nil, err
+	}
+	files = append(files, inLogs...)
 	inStores, err := storescan.Search(nil, filepath.Join(folder, datadir.GroupsDir), []byte(value))
 	if errors.Is(err, fs.ErrNotExist) {
 		return files, nil
 	}
 	return append(files, inStores...), err
+}
+
+// takeStatesWith removes the received states from a copy of a data folder, and returns those that have a value.
+// A crash can leave one at any time, and txlogtest refuses it. Here they are small, so their values are in one piece.
+func takeStatesWith(folder, value string) (files []string, err error) {
+	states, err := filepath.Glob(filepath.Join(folder, datadir.RaftDir, "*", "*", "snapshot-part-*", "snapshot-*", "snapshot-*", "*.gbsnap"))
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range states {
+		content, err := os.ReadFile(path)
+		if err := errors.Join(err, os.Remove(path)); err != nil {
+			return nil, err
+		}
+		if bytes.Contains(content, []byte(value)) {
+			files = append(files, path)
+		}
+	}
+	return files, nil
 }
