@@ -19,9 +19,11 @@ func TestAListedPlaceStaysListedUntilAnErasureCoversItsEnd(t *testing.T) {
 }
 
 func testAListedPlaceStaysListedUntilAnErasureCoversItsEnd(t *testing.T) {
-	p := newPlantation(t, 1, 1, fastTicks)
+	p := newPlantation(t, 3, 1, fastTicks)
 	n1 := p.nodes[0]
 	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
+	leftBehind([]*member{p.nodes[1], p.nodes[2], n1}, func() {}) // the catalog's new shard must not hide later forks
+	each(p.nodes[1:], (*member).start)
 	p.do(`{"later": {"id": "'reminder'", "in": "30d", "call": "look", "params": {"id": "'%s'"}}}`, p.plant("a delayed call", engine.LeftDelayedCalls))
 	n1.must("POST", "/v1/groups/early/restore?from=bank&nodes=n1", "")
 	n1.run("/v1/tasks/backup/run?group=early", 200)

@@ -60,7 +60,7 @@ type cleaner struct {
 
 func newCleaner(d Deps) *cleaner {
 	k := &cleaner{Deps: d, wake: make(chan struct{}, 1), notes: map[uint64]note{}, jobs: map[uint64]*job{}}
-	if err := d.Dir.ReadJSON(notesFile, &k.notes); err != nil || k.notes == nil { // that only repeats work
+	if err := d.Dir.ReadJSON(notesFile, &k.notes); err != nil || k.notes == nil { // an unfinished erasure is then repeated
 		k.notes = map[uint64]note{}
 	}
 	return k
@@ -134,6 +134,15 @@ func (k *cleaner) shardsOf(q question) []uint64 {
 	shards := []uint64{q.Shard}
 	if g, ok := k.Catalog.Current().Group(q.Group); ok && g.Origin != nil {
 		shards = append(shards, g.Origin.Formers...)
+	}
+	return shards
+}
+
+// shardsWithForks adds the shards of the group's deleted forks.
+func (k *cleaner) shardsWithForks(q question) []uint64 {
+	shards := k.shardsOf(q)
+	for _, fork := range q.DeletedForks {
+		shards = append(shards, fork.Shard)
 	}
 	return shards
 }
@@ -223,7 +232,10 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	if err := k.begin(j, "it cleans the files of its logs"); err != nil {
 		return err
 	}
-	asideLogs, err := k.clearBareLogs(ctx, j.question)
+	if err := k.clearBareLogs(ctx, j.question); err != nil {
+		return err
+	}
+	asideLogs, err := k.asideLogs(j.question)
 	if err != nil {
 		return err
 	}
@@ -248,8 +260,7 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 
 // clearBareLogs deals with the group's logs that have no state, because neither a cut nor the status reaches them.
 // A recovery leaves one on its source, and the rebuilt group has all of that. Any other may have commits that the group lacks.
-// It returns the logs of set-aside data, which stay.
-func (k *cleaner) clearBareLogs(ctx context.Context, q question) (asideLogs []datadir.ReplicaID, err error) {
+func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 	cat, logs := k.Catalog.Current(), k.Replicas.Logs()
 	g, _ := cat.Group(q.Group)
 	var source datadir.ReplicaID
@@ -259,30 +270,44 @@ func (k *cleaner) clearBareLogs(ctx context.Context, q question) (asideLogs []da
 	for _, shard := range k.shardsOf(q) {
 		replicas, err := logs.LogsOf(shard)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		aside, err := k.Dir.Aside(shard)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, id := range replicas {
 			r := datadir.ReplicaID{Shard: shard, Replica: id}
 			wasSource := r == source || cat.WasSource(shard, id)
 			switch {
-			case slices.Contains(aside, r):
-				asideLogs = append(asideLogs, r)
-			case k.Dir.Has(shard, id):
+			case k.Dir.Has(shard, id), slices.Contains(aside, r):
 			case wasSource && !k.Replicas.IsSeed(cat, r):
 				if err := logs.RemoveData(ctx, shard, id); err != nil {
-					return nil, fmt.Errorf("removing the log from before the group's recovery: %w", err)
+					return fmt.Errorf("removing the log from before the group's recovery: %w", err)
 				}
 				k.Self.Log.Info("deleted the log that a recovery has left", "group", q.Group, "shard", shard, "replica", id)
 			default:
-				return nil, fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(shard, id))
+				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(shard, id))
 			}
 		}
 	}
-	return asideLogs, nil
+	return nil
+}
+
+// asideLogs returns the set-aside copies that still have their logs.
+func (k *cleaner) asideLogs(q question) (all []datadir.ReplicaID, err error) {
+	for _, shard := range k.shardsWithForks(q) {
+		aside, err := k.Dir.Aside(shard)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range aside {
+			if k.Replicas.Logs().HasData(r.Shard, r.Replica) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all, nil
 }
 
 func (k *cleaner) cleanCopy(ctx context.Context, j *job, c *replica.Replica) error {

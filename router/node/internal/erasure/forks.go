@@ -65,7 +65,9 @@ func forksOf(cat *catalog.Catalog, group string, e engine.Erasure) (f forks) {
 // lastForkShard returns a shard below those of all later forks.
 func lastForkShard(cat *catalog.Catalog) (last uint64) {
 	for _, r := range cat.Recoveries {
-		last = max(last, r.NewShard())
+		if r.Group != catalog.SystemGroup { // its shards are far above all others
+			last = max(last, r.NewShard())
+		}
 	}
 	return last
 }

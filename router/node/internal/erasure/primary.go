@@ -125,7 +125,9 @@ func (s *Service) collect(c *replica.Replica, l *lead, e engine.Erasure) error {
 	if err := s.Catalog.CatchUp(s.Self.Ctx); err != nil { // a new node may have got a copy
 		return err
 	}
-	answers := s.askAll(s.Self.Ctx, s.Catalog.Current(), question{Group: c.Group, Shard: c.Shard, Erasure: e, Clean: true})
+	cat := s.Catalog.Current()
+	q := question{Group: c.Group, Shard: c.Shard, Erasure: e, Clean: true, DeletedForks: forksOf(cat, c.Group, e).deleted}
+	answers := s.askAll(s.Self.Ctx, cat, q)
 	switch {
 	case slices.ContainsFunc(answers, func(a answer) bool { return !a.Confirmed }):
 		l.confirmed = 0

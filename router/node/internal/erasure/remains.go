@@ -40,11 +40,7 @@ func elsewhere(cat *catalog.Catalog, group string, f forks) (all []api.Remainder
 // setAside lists this node's folders with earlier states of the group, or of its deleted forks.
 func (s *Service) setAside(q question) (all []api.Remainder) {
 	node := s.Self.Config.Name
-	shards := s.cleaner.shardsOf(q)
-	for _, fork := range q.DeletedForks {
-		shards = append(shards, fork.Shard)
-	}
-	folders, err := s.Dir.KeptStates(shards)
+	folders, err := s.Dir.KeptStates(s.cleaner.shardsWithForks(q))
 	if err != nil {
 		all = append(all, api.Remainder{Kind: api.RemainsSetAside, Node: node, Do: "the data folder can't be listed: " + err.Error()})
 	}

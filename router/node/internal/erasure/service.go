@@ -80,7 +80,7 @@ type question struct {
 	// Clean orders the node to do its part. List asks for the places on it that no erasure cleans.
 	Clean bool `json:"clean,omitempty"`
 	List  bool `json:"list,omitempty"`
-	// DeletedForks may have left backups and set-aside data, which belong on that list too.
+	// DeletedForks may have left backups and set-aside data, which count like the group's own.
 	DeletedForks []deletedFork `json:"deleted_forks,omitempty"`
 }
 
