@@ -22,7 +22,7 @@ func testAListedPlaceStaysListedUntilAnErasureCoversItsEnd(t *testing.T) {
 	p := newPlantation(t, 3, 1, fastTicks)
 	n1 := p.nodes[0]
 	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
-	leftBehind([]*member{p.nodes[1], p.nodes[2], n1}, func() {}) // the catalog's new shard must not hide later forks
+	leftBehind([]*member{p.nodes[1], p.nodes[2], n1}, func() {}) // recovers the catalog, whose new shard must not hide later forks
 	each(p.nodes[1:], (*member).start)
 	p.do(`{"later": {"id": "'reminder'", "in": "30d", "call": "look", "params": {"id": "'%s'"}}}`, p.plant("a delayed call", engine.LeftDelayedCalls))
 	n1.must("POST", "/v1/groups/early/restore?from=bank&nodes=n1", "")
@@ -96,4 +96,31 @@ func testTheLogOfSetAsideDataIsNotForgotten(t *testing.T) {
 	if e = n1.erasureIs(api.ErasureDone); len(e.Remains) > 0 || p.filesWith(p.values[0]) != nil {
 		t.Errorf("after the next erasure, %+v remains, and the row is in %q", e.Remains, p.filesWith(p.values[0]))
 	}
+}
+
+func TestTheSetAsideLogOfADeletedForkIsNotForgotten(t *testing.T) {
+	simulate(t, testTheSetAsideLogOfADeletedForkIsNotForgotten)
+}
+
+func testTheSetAsideLogOfADeletedForkIsNotForgotten(t *testing.T) {
+	p := newPlantation(t, 3, 1, fastTicks)
+	n1, n2 := p.nodes[0], p.nodes[1]
+	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
+	n1.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n1,n2", "")
+	n1.untilKinds("staging", "n1 n2")
+	n1.must("POST", "/v1/groups/staging/verify", "") // n2 has it all
+	n2.crash()
+	n1.rebuild("staging")
+	p.halt.Store(new(func(node, step string) bool { return node == "n2" && strings.HasPrefix(step, "remove the log") }))
+	n2.start()
+	n1.awaitAside("staging on n2")
+	n1.must("DELETE", "/v1/groups/staging", "")
+	n1.beginErasure()
+	isAside := func(r api.Remainder) bool { return r.Node == "n2" && strings.HasPrefix(r.Name, "aside/") }
+	if e := n1.erasureIs(api.ErasureDone); !slices.ContainsFunc(e.Remains, isAside) {
+		t.Fatalf("the status lists only %+v", e.Remains)
+	}
+
+	p.halt.Store(nil)
+	n1.untilErasure("lists the files of n2's log", func(e api.Erasure) bool { return listsPlace(e, api.RemainsSetAside, "raft") })
 }

@@ -60,7 +60,7 @@ type cleaner struct {
 
 func newCleaner(d Deps) *cleaner {
 	k := &cleaner{Deps: d, wake: make(chan struct{}, 1), notes: map[uint64]note{}, jobs: map[uint64]*job{}}
-	if err := d.Dir.ReadJSON(notesFile, &k.notes); err != nil || k.notes == nil { // an unfinished erasure is then repeated
+	if err := d.Dir.ReadJSON(notesFile, &k.notes); err != nil || k.notes == nil { // it cleans again for an unfinished erasure, but has lost AsideLogs
 		k.notes = map[uint64]note{}
 	}
 	return k
@@ -112,7 +112,7 @@ func (k *cleaner) checkStoppedCopies(q question, running uint64) error {
 	if err != nil {
 		return err
 	}
-	shards := k.shardsOf(q)
+	shards := k.shardsWithForks(q)
 	for _, r := range onDisk {
 		if !slices.Contains(shards, r.Shard) || r == (datadir.ReplicaID{Shard: q.Shard, Replica: running}) {
 			continue
