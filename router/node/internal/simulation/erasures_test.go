@@ -173,9 +173,12 @@ func (e *eraser) finish() {
 	}
 }
 
+// abandonedTransferTime is how long Raft's library keeps a state whose sender has crashed. An erasure waits for that.
+const abandonedTransferTime = 16 * time.Minute
+
 // awaitDone waits for the erasure that covers a mark. For 0, it waits for the latest one, if there is any.
 func (e *eraser) awaitDone(group string, mark uint64) (status api.Erasure) {
-	e.until("the erasure of "+group+" ends", func() (err error) {
+	e.within(patience+abandonedTransferTime, "the erasure of "+group+" ends", func() (err error) {
 		status, err = e.erasure(group, mark)
 		neverBegan := mark == 0 && status.Status == api.ErasureNone
 		if err == nil && status.Status != api.ErasureDone && !neverBegan {
