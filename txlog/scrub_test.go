@@ -75,7 +75,12 @@ func (e erasing) commit(g *txlog.Group, texts ...string) uint64 {
 	e.t.Helper()
 	results := make(chan txlog.Result, len(texts))
 	for _, text := range texts {
-		e.must(g.Propose([]byte(text), func(r txlog.Result) { results <- r }))
+		var err error
+		wait.Until(e.t, "the log takes an entry", func() (string, bool) {
+			err = g.Propose([]byte(text), func(r txlog.Result) { results <- r })
+			return fmt.Sprint(err), !errors.Is(err, txlog.ErrBusy)
+		})
+		e.must(err)
 	}
 	for range texts {
 		if r := wait.For(e.t, "a commit", results); r != txlog.Committed {
