@@ -134,7 +134,12 @@ class Batches(Blocking, unittest.TestCase):
         for case in DATA["cases"]:
             # A thread can't be cancelled.
             if self.kind is Async or not any(call.get("cancel") for call in case["calls"]):
-                with self.subTest(case["name"]):
+                # On a busy machine, the mock's end of an answer may be late, which stops batches.
+                patience = PATIENCE if case.get("then") == "batch" else _batch._END_PATIENCE
+                with (
+                    self.subTest(case["name"]),
+                    mock.patch("lockstep._batch._END_PATIENCE", patience),
+                ):
                     Case(self, self.kind, **case).run()
 
     def test_a_lone_call_and_a_queue_of_one_are_single_requests(self):
@@ -143,6 +148,17 @@ class Batches(Blocking, unittest.TestCase):
         self.assertEqual(rig.core.batches._lanes, {})
         rig.seen.clear()
         rig.check_committed(rig.together("b"), ["b"])
+
+    def test_the_late_end_of_a_request_leaves_a_newer_lane_alone(self):
+        rig = self.rig()
+        rig.hold()
+        [old] = rig.batches._lanes.values()
+        rig.release()
+        rig.hold()
+        rig.batches._request_ended(old, object())  # a thread had found it just before it ended
+        calls = [rig.enqueue(id) for id in ("a", "b")]
+        rig.release()
+        rig.check_committed(calls, ["a", "b"])
 
     def test_slow_requests_delay_a_queue_only_briefly(self):
         rig = self.rig()

@@ -305,7 +305,7 @@ class Batches:
             lane.requests.discard(request)
             if lane.queue:
                 lane.queue.may_leave.put(True)
-            elif not lane.requests:
+            elif not lane.requests and self._lanes.get(lane.key) is lane:  # not a newer one
                 self._lanes.pop(lane.key, None)
 
     async def _carry(self, batch: _Batch) -> None:
