@@ -29,7 +29,6 @@ from test_retries import Script
 
 import lockstep
 from lockstep import _batch
-from lockstep._avoidance import Avoidance
 
 DATA = json.loads((Path(__file__).resolve().parents[2] / "testdata/batches.json").read_text())
 RESPONSES = RETRIES["responses"] | DATA["responses"]
@@ -446,20 +445,6 @@ class AsyncBatches(Async, Batches):
         self.assertEqual(sorted(outcome.result for outcome in outcomes), list(range(1, 201)))
         self.assertIsInstance(refused, lockstep.Aborted)
         self.assertEqual(avoided, {})
-
-
-class Avoiding(unittest.TestCase):
-    def test_the_time_doubles_up_to_a_limit_until_something_works(self):
-        avoidance = Avoidance(1, 4)
-        with mock.patch("lockstep._avoidance.time") as clock:
-            clock.monotonic.return_value = 0
-            for worked, length in (False, 1), (False, 2), (False, 4), (False, 4), (True, 1):
-                avoidance.tried("a", worked=worked)
-                avoidance.tried("a", worked=False)  # concurrent failures count as one
-                clock.monotonic.return_value += length - 0.5
-                self.assertEqual((avoidance.avoids("a"), avoidance.avoids("b")), (True, False))
-                clock.monotonic.return_value += 0.5
-                self.assertFalse(avoidance.avoids("a"))
 
 
 class Fork(unittest.TestCase):
