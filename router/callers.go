@@ -59,12 +59,16 @@ func (s *Server) identify(rq *Request) *api.Problem {
 	var err error
 	c := credentialsOf(rq)
 	rq.Caller, err = s.authenticate(c, rq.Directory)
-	// Another node may have added the key, the task or the first admin just now.
+	// Another node may have added the caller, the key, the task or the first admin just now.
+	lacksCaller := rq.Directory.On && (errors.Is(err, callers.ErrUnknown) || errors.Is(err, callers.ErrUnknownCertificate))
 	lacksKey := errors.Is(err, callers.ErrSessionKey) && rq.Directory.On
 	lacksAdmin := errors.Is(err, callers.ErrUnknown) && !rq.Directory.On && rq.has(ChangesRights)
-	if lacksKey || lacksAdmin || errors.Is(err, callers.ErrTaskGone) {
-		if err := rq.SyncCatalog(); err != nil {
-			return ProblemOf(err)
+	if lacksCaller || lacksKey || lacksAdmin || errors.Is(err, callers.ErrTaskGone) {
+		if failure := rq.SyncCatalog(); failure != nil {
+			if lacksCaller {
+				return unconfirmedStranger(err)
+			}
+			return ProblemOf(failure)
 		}
 		rq.Directory = s.cfg.Callers.Directory()
 		rq.Caller, err = s.authenticate(c, rq.Directory)
@@ -74,6 +78,14 @@ func (s *Server) identify(rq *Request) *api.Problem {
 		return nil
 	}
 	return api.Unauthenticated(err.Error())
+}
+
+// unconfirmedStranger refuses a caller that this node doesn't know and can't look up. The status stays 401, because
+// a wrong token is far more likely than a new one, and its owner needs to hear that also during an outage.
+func unconfirmedStranger(why error) *api.Problem {
+	p := api.Unauthenticated(why.Error())
+	p.Detail += "; this node can't reach the catalog, so if the caller is new, ask another node"
+	return p
 }
 
 // credentials identify a caller. They don't alias the request.

@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -228,5 +229,75 @@ func TestAnOldCatalogOverlooksNoNewAdmin(t *testing.T) {
 	_ = rs.Body.Close()
 	if !identified.Load() {
 		t.Errorf("the handler got no caller, and the status is %d", rs.StatusCode)
+	}
+}
+
+// lateDirectory has the old directory until the node has caught up.
+type lateDirectory struct {
+	Callers
+	current *atomic.Pointer[callers.Directory]
+}
+
+func (l lateDirectory) Directory() *callers.Directory { return l.current.Load() }
+func (l lateDirectory) Identify(token string) (*callers.Token, error) {
+	return l.Directory().Identify(token, time.Now())
+}
+
+// One node has just added a caller, and another gets its first request.
+func TestAnOldCatalogRefusesNoNewCaller(t *testing.T) {
+	secret, id, hash := callers.NewSecret()
+	other, _, _ := callers.NewSecret()
+	before := callers.NewDirectory(true, nil, nil)
+	after := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "app", Hash: hash}, {ID: "c1", Name: "alice"}}, nil)
+	authority := certificate(t, "authority", nil)
+	alice := certificate(t, "alice", &authority)
+	roots := x509.NewCertPool()
+	roots.AddCert(authority.Leaf)
+
+	for _, one := range []struct {
+		name         string
+		token        string
+		certificates []tls.Certificate
+		failure      error
+		status       int
+		detail       string
+	}{
+		{name: "a new token", token: secret, status: 200},
+		{name: "a new caller's certificate", certificates: []tls.Certificate{alice}, status: 200},
+		{name: "an unknown token", token: other, status: 401, detail: "or was revoked: send a token"},
+		{name: "no majority", token: secret, failure: &api.Problem{Code: "no_quorum"}, status: 401, detail: "ask another node"},
+	} {
+		t.Run(one.name, func(t *testing.T) {
+			var current atomic.Pointer[callers.Directory]
+			current.Store(before)
+			catchUp := func() error {
+				if one.failure == nil {
+					current.Store(after)
+				}
+				return one.failure
+			}
+			ln, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			server := &tls.Config{
+				Certificates: []tls.Certificate{certificate(t, "n1", &authority)}, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: roots,
+			}
+			serveOn(t, tls.NewListener(ln, server), &fakeCluster{catchUp: catchUp}, func(c *Config) {
+				c.Callers = lateDirectory{current: &current}
+				accept := Method{Verb: GET, Needs: AnyCaller, Serve: func(*Request) *api.Problem { return nil }}
+				c.Routes = []Route{{Name: "door", Path: "/v1/door", Methods: []Method{accept}}}
+			})
+			transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: one.certificates}}
+			defer transport.CloseIdleConnections()
+			var headers []string
+			if one.token != "" {
+				headers = []string{"Authorization", "Bearer " + one.token}
+			}
+			rs, body := sendTo(t, &http.Client{Transport: transport}, "GET", "https://"+ln.Addr().String()+"/v1/door", nil, headers...)
+			if rs.StatusCode != one.status || !strings.Contains(body, one.detail) {
+				t.Errorf("got %d %s, want %d and %q", rs.StatusCode, body, one.status, one.detail)
+			}
+		})
 	}
 }

@@ -139,6 +139,8 @@ var (
 	ErrNobody  = errors.New("authentication is on, and the request names no caller")
 	ErrUnknown = errors.New("the token is not one of this cluster's, or was revoked")
 	ErrExpired = errors.New("the token's lifetime is over")
+
+	ErrUnknownCertificate = errors.New("no caller of this cluster is known by the certificate")
 )
 
 // Identify returns the caller that a secret belongs to.
@@ -169,7 +171,7 @@ func (d *Directory) Certificate(name string, now time.Time) (*Token, error) {
 			return t, nil
 		}
 	}
-	return nil, fmt.Errorf("no caller of this cluster is known by the certificate of %q", name)
+	return nil, fmt.Errorf("%w of %q", ErrUnknownCertificate, name)
 }
 
 // Find finds a caller that another node has identified.
