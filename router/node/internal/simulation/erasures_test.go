@@ -173,20 +173,36 @@ func (e *eraser) finish() {
 	}
 }
 
-// abandonedTransferTime is how long Raft's library keeps a state whose sender has crashed. An erasure waits for that.
-const abandonedTransferTime = 16 * time.Minute
+// brokenTransferTime is how long Raft's library keeps a state whose sender has crashed, rounded up.
+const brokenTransferTime = 16 * time.Minute
 
 // awaitDone waits for the erasure that covers a mark. For 0, it waits for the latest one, if there is any.
+// An erasure waits for a broken transfer, so the patience counts from the end of that.
 func (e *eraser) awaitDone(group string, mark uint64) (status api.Erasure) {
-	e.within(patience+abandonedTransferTime, "the erasure of "+group+" ends", func() (err error) {
+	goal, excusedAt := "the erasure of "+group+" ends", time.Now()
+	e.within(patience+brokenTransferTime, goal, func() (err error) {
 		status, err = e.erasure(group, mark)
 		neverBegan := mark == 0 && status.Status == api.ErasureNone
 		if err == nil && status.Status != api.ErasureDone && !neverBegan {
-			return fmt.Errorf("never erased: its status is %+v", status)
+			err = fmt.Errorf("never erased: its status is %+v", status)
+		}
+		if slices.ContainsFunc(e.machinesThatAre(inService), (*machine).hasPartialState) {
+			excusedAt = time.Now()
+		}
+		if err != nil && time.Since(excusedAt) > patience {
+			e.printStatuses()
+			e.fail(fmt.Errorf("waited %s without a transfer until %s: %w", patience, goal, err))
 		}
 		return err
 	})
 	return status
+}
+
+// hasPartialState reports whether the machine has the first part of a transfer.
+func (m *machine) hasPartialState() bool {
+	folders, err := filepath.Glob(filepath.Join(m.cfg.Data, datadir.RaftDir, "*", "*", "snapshot-part-*", "snapshot-*", "*.receiving"))
+	m.life.must(err)
+	return len(folders) > 0
 }
 
 func (e *eraser) erasure(group string, mark uint64) (status api.Erasure, err error) {
