@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -63,6 +64,14 @@ func testAListedPlaceStaysListedUntilAnErasureCoversItsEnd(t *testing.T) {
 	}
 }
 
+// setAsideWithItsLog recovers a group without a node. That returns, and keeps its old log until p.halt is cleared.
+func (p *plantation) setAsideWithItsLog(m *member, group string) {
+	m.crash()
+	p.nodes[0].rebuild(group)
+	p.halt.Store(new(func(node, step string) bool { return node == m.cfg.Name && strings.HasPrefix(step, "remove the log") }))
+	m.start()
+}
+
 func TestTheLogOfSetAsideDataIsNotForgotten(t *testing.T) {
 	simulate(t, testTheLogOfSetAsideDataIsNotForgotten)
 }
@@ -76,10 +85,7 @@ func testTheLogOfSetAsideDataIsNotForgotten(t *testing.T) {
 	p.put("people", key)
 	p.remove("people", key)
 	p.must("POST", "/verify", "") // n2 has it all
-	n2.crash()
-	n1.rebuild("bank")
-	p.halt.Store(new(func(node, step string) bool { return node == "n2" && strings.HasPrefix(step, "remove the log") }))
-	n2.start()
+	p.setAsideWithItsLog(n2, "bank")
 	n1.beginErasure()
 	if e := n1.erasureIs(api.ErasureDone); !listsPlace(e, api.RemainsSetAside, "aside/2-2") {
 		t.Fatalf("the status lists only %+v", e.Remains)
@@ -109,10 +115,7 @@ func testTheSetAsideLogOfADeletedForkIsNotForgotten(t *testing.T) {
 	n1.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n1,n2", "")
 	n1.untilKinds("staging", "n1 n2")
 	n1.must("POST", "/v1/groups/staging/verify", "") // n2 has it all
-	n2.crash()
-	n1.rebuild("staging")
-	p.halt.Store(new(func(node, step string) bool { return node == "n2" && strings.HasPrefix(step, "remove the log") }))
-	n2.start()
+	p.setAsideWithItsLog(n2, "staging")
 	n1.awaitAside("staging on n2")
 	n1.must("DELETE", "/v1/groups/staging", "")
 	n1.beginErasure()
@@ -123,4 +126,45 @@ func testTheSetAsideLogOfADeletedForkIsNotForgotten(t *testing.T) {
 
 	p.halt.Store(nil)
 	n1.untilErasure("lists the files of n2's log", func(e api.Erasure) bool { return listsPlace(e, api.RemainsSetAside, "raft") })
+}
+
+func TestDamagedNotesOfErasuresHideNoLog(t *testing.T) {
+	simulate(t, testDamagedNotesOfErasuresHideNoLog)
+}
+
+func testDamagedNotesOfErasuresHideNoLog(t *testing.T) {
+	p := newPlantation(t, 1, 1, fastTicks)
+	n1 := p.nodes[0]
+	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
+	n1.must("POST", "/v1/groups", `{"name": "other", "nodes": ["n1"]}`)
+	n1.must("PUT", "/v1/groups/other/schema", erasedSchema)
+	n1.must("PUT", "/v1/groups/other/settings", `{"key_retention": "1m"}`)
+	n1.beginErasure()
+	n1.erasureIs(api.ErasureDone)
+
+	n1.crash()
+	if err := os.WriteFile(filepath.Join(n1.cfg.Data, "erased.json"), []byte(`{"2": {"ma`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n1.start()
+	if e := n1.erasure(); !listsPlace(e, api.RemainsSetAside, "raft") {
+		t.Errorf("n1 can't know what its log's files have, but the status lists only %+v", e.Remains)
+	}
+
+	n1.must("POST", "/v1/groups/other/erasure", "") // it replaces the damaged file
+	awaits(t, "the other group is erased", func() bool {
+		var e api.Erasure
+		n1.send("GET", "/v1/groups/other/erasure", "").is(200).into(&e)
+		return e.Status == api.ErasureDone
+	})
+	n1.crash()
+	n1.start()
+	if e := n1.erasure(); !listsPlace(e, api.RemainsSetAside, "raft") {
+		t.Errorf("after another group's erasure, the status lists only %+v", e.Remains)
+	}
+
+	n1.beginErasure()
+	if e := n1.erasureIs(api.ErasureDone); len(e.Remains) > 0 {
+		t.Errorf("after the next erasure, %+v remains", e.Remains)
+	}
 }

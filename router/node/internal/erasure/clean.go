@@ -36,6 +36,8 @@ type note struct {
 	Replica uint64 `json:"replica"`
 	// AsideLogs were spared, because they belong to set-aside data. If one is removed later, the log's files still have its bytes.
 	AsideLogs []datadir.ReplicaID `json:"aside_logs,omitempty"`
+	// IsLost means that the shard's note was in a damaged file. It may have had AsideLogs.
+	IsLost bool `json:"is_lost,omitempty"`
 }
 
 // job is this node's part in one erasure.
@@ -56,13 +58,19 @@ type cleaner struct {
 	notes map[uint64]note // by shard
 	jobs  map[uint64]*job // likewise
 	queue []*job
+	// isDamaged means that notesFile can't be read, and hasn't been replaced yet.
+	isDamaged bool
 }
 
 func newCleaner(d Deps) *cleaner {
 	k := &cleaner{Deps: d, wake: make(chan struct{}, 1), notes: map[uint64]note{}, jobs: map[uint64]*job{}}
-	if err := d.Dir.ReadJSON(notesFile, &k.notes); err != nil || k.notes == nil { // it cleans again for an unfinished erasure, but has lost AsideLogs
-		k.notes = map[uint64]note{}
+	var stored map[uint64]note
+	if err := d.Dir.ReadJSON(notesFile, &stored); err != nil {
+		d.Self.Log.Warn("this node has lost its notes of erasures: run lockstep group erase for each group that was erased", "reason", err)
+		k.isDamaged = true
+		return k
 	}
+	maps.Copy(k.notes, stored)
 	return k
 }
 
@@ -104,6 +112,13 @@ func (k *cleaner) hasRemovedSparedLog(q question) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.ContainsFunc(k.shardsOf(q), func(shard uint64) bool { return k.hasRemovedAny(k.notes[shard].AsideLogs) })
+}
+
+// hasLostNote reports whether this node can't tell which logs its last cleaning for the group has spared.
+func (k *cleaner) hasLostNote(q question) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.isDamaged || slices.ContainsFunc(k.shardsOf(q), func(shard uint64) bool { return k.notes[shard].IsLost })
 }
 
 // checkStoppedCopies names the state of a copy that doesn't run. The node is about to start it, wipe it or set it aside.
@@ -376,10 +391,15 @@ func (k *cleaner) changeNotes(change func(map[uint64]note)) error {
 		_, exists := cat.Continuing(shard)
 		return !exists
 	})
+	if k.isDamaged {
+		for _, g := range cat.Groups {
+			notes[g.Shard] = note{IsLost: true}
+		}
+	}
 	change(notes)
 	if err := k.Dir.WriteJSON(filepath.Join(k.Dir.Path, notesFile), notes, true); err != nil {
 		return fmt.Errorf("writing %s: %w", notesFile, err)
 	}
-	k.notes = notes
+	k.notes, k.isDamaged = notes, false
 	return nil
 }

@@ -50,7 +50,7 @@ func (s *Service) step(c *replica.Replica) error {
 	case op != nil:
 		return s.operate(c, *op)
 	case s.repeats(c, all):
-		begin, err := s.beginning(s.Self.Ctx, c)
+		begin, err := s.beginOperation(s.Self.Ctx, c)
 		if err == nil {
 			err = s.operate(c, begin)
 		}

@@ -55,6 +55,11 @@ func (s *Service) setAside(q question) (all []api.Remainder) {
 			Kind: api.RemainsSetAside, Name: datadir.RaftDir, Node: node,
 			Do: "its log was removed after this node had cleaned its files, so those may still have it: erase again",
 		})
+	} else if s.cleaner.hasLostNote(q) {
+		all = append(all, api.Remainder{
+			Kind: api.RemainsSetAside, Name: datadir.RaftDir, Node: node,
+			Do: "this node's " + notesFile + " was damaged, so it can't tell if those files have the log of set-aside data: erase again",
+		})
 	}
 	return all
 }

@@ -58,7 +58,7 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 		const detail = "a restored cluster erases nothing while it is paused: run lockstep cluster resume"
 		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: detail}
 	}
-	op, err := s.beginning(ctx, c)
+	op, err := s.beginOperation(ctx, c)
 	if err != nil {
 		return api.Erasure{}, err
 	}
@@ -73,8 +73,8 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 	return s.describe(ctx, c, o.Revision)
 }
 
-// beginning returns the operation that begins an erasure, with the places that it must remember.
-func (s *Service) beginning(ctx context.Context, c *replica.Replica) (program.Typed, error) {
+// beginOperation returns the operation that begins an erasure, with the places that it must remember.
+func (s *Service) beginOperation(ctx context.Context, c *replica.Replica) (program.Typed, error) {
 	view, err := c.State.View()
 	if err != nil {
 		return program.Typed{}, err
