@@ -14,6 +14,7 @@ import (
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/node/internal/simkit"
 )
 
 const (
@@ -56,6 +57,7 @@ type plantation struct {
 	halt   atomic.Pointer[func(node, step string) bool]
 	flawed atomic.Bool // n3 then executes an entry wrongly
 	values []plantedValue
+	disks  []*simkit.Disk // if there are any, crashAll cuts their power
 	// anyStays has the kinds of remains that may have every value.
 	anyStays []string
 }

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/router/node/internal/simkit"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -115,6 +118,7 @@ func TestSlowAnErasureLeavesNothingThatItDoesNotName(t *testing.T) {
 	simulateCase(t, "in a busy group", testErasureInABusyGroup)
 	simulateCase(t, "in an idle group with a node that returns later", testErasureWithAnAbsentNode)
 	simulateCase(t, "with a crash at each step", testErasureWithCrashes)
+	t.Run("with a power loss at each step", func(t *testing.T) { simulateWithDisks(t, testErasureWithPowerLosses) })
 	simulateCase(t, "while a copy moves", testErasureWhileACopyMoves)
 	simulateCase(t, "across a recovery", testErasureAcrossARecovery)
 	simulateCase(t, "with a continuous backup", testErasureWithAContinuousBackup)
@@ -198,15 +202,28 @@ func (p *plantation) haltAt(step string) (count func() int) {
 
 // crashAll kills all nodes at once, so the stores lose what they haven't written. meanwhile runs before they start again.
 func (p *plantation) crashAll(meanwhile func()) {
-	each(p.nodes, (*member).crash)
+	simkit.LosePower(p.disks, func() { each(p.nodes, (*member).crash) })
 	meanwhile()
 	each(p.nodes, (*member).start)
 	each(p.nodes, (*member).awaitReady)
 }
 
-// The packages txlog and engine/store test a power loss at each write within these steps.
-func testErasureWithCrashes(t *testing.T) {
-	p := newPlantation(t, 3, 3)
+func testErasureWithCrashes(t *testing.T) { newPlantation(t, 3, 3).crashAtEachStep() }
+
+// The packages txlog and engine/store test a power loss at each write within the steps.
+func testErasureWithPowerLosses(t *testing.T) {
+	var disks []*simkit.Disk
+	p := newPlantation(t, 3, 3, func(cfg *node.Config) {
+		disk := simkit.NewDisk(t)
+		disks = append(disks, disk)
+		cfg.Data = filepath.Join(disk.Folder, cfg.Name)
+	})
+	p.disks = disks
+	p.crashAtEachStep()
+}
+
+func (p *plantation) crashAtEachStep() {
+	t := p.t
 	p.plantInState()
 	p.findAndHurry()
 	n1 := p.nodes[0]
@@ -241,7 +258,9 @@ func testErasureWithCrashes(t *testing.T) {
 	p.crashAll(func() {})
 	n1.erasureIs(api.ErasureDone)
 	crash("at the end", api.ErasureDone, func() {})
-	p.finish()
+	if e := p.finish(); listsPlace(e, api.RemainsSetAside, "raft") {
+		t.Errorf("a node has lost its notes: %+v", e.Remains)
+	}
 }
 
 // n4 has confirmed before it gets a copy, from nodes that still have everything.

@@ -24,7 +24,18 @@ type simulatedMachine struct {
 func simulate(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	t.Parallel()
-	simkit.Run(t, func(t *testing.T, network *simkit.Network) {
+	simkit.Run(t, onSimulatedMachine(test))
+}
+
+// simulateWithDisks is like simulate, for a test that calls simkit.NewDisk.
+func simulateWithDisks(t *testing.T, test func(t *testing.T)) {
+	t.Helper()
+	t.Parallel()
+	simkit.RunWithDisks(t, onSimulatedMachine(test))
+}
+
+func onSimulatedMachine(test func(t *testing.T)) func(*testing.T, *simkit.Network) {
+	return func(t *testing.T, network *simkit.Network) {
 		simulated = &simulatedMachine{network: network, address: network.NewMachine()}
 		http.DefaultClient.Transport = clientTransport()
 		t.Cleanup(http.DefaultClient.CloseIdleConnections)
@@ -34,7 +45,7 @@ func simulate(t *testing.T, test func(t *testing.T)) {
 			}
 		})
 		test(t)
-	})
+	}
 }
 
 // simulateCase is like simulate, for a subtest.

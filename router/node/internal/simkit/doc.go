@@ -14,5 +14,5 @@
 //
 // A bubble allows neither t.Run nor t.Parallel. Call them first, and call [Run] in each subtest.
 //
-// The kit doesn't simulate disks or the scheduler. So there is no power loss, and no two runs are exactly alike.
+// Only a [Disk] can lose its power. The kit doesn't simulate the scheduler, so no two runs are exactly alike.
 package simkit

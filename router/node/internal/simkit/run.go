@@ -36,7 +36,13 @@ func Run(t *testing.T, test func(t *testing.T, network *Network)) {
 		inBubble(t, test)
 		return
 	}
-	output, err := Command(t, t.Name()).CombinedOutput()
+	runProcess(t, Command(t, t.Name()))
+}
+
+// runProcess runs the test's own process, and takes over its result.
+func runProcess(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	output, err := cmd.CombinedOutput()
 	switch text := string(output); {
 	case err != nil:
 		t.Fatalf("in simulated time: %v\n%s", err, text)

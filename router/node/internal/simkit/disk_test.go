@@ -1,0 +1,32 @@
+package simkit
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestAPowerLossKeepsOnlyWhatWasSynced(t *testing.T) {
+	RunWithDisks(t, func(t *testing.T, _ *Network) {
+		disk := NewDisk(t)
+		writeSynced := func(name string) {
+			f, err := os.Create(filepath.Join(disk.Folder, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = f.WriteString("text")
+			if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		writeSynced("kept")
+		LosePower([]*Disk{disk}, func() { writeSynced("too late") })
+		for name, wantsText := range map[string]bool{"kept": true, "too late": false} {
+			text, err := os.ReadFile(filepath.Join(disk.Folder, name))
+			if hasText := string(text) == "text"; hasText != wantsText {
+				t.Errorf("%s has %q, %v", name, text, err)
+			}
+		}
+	})
+}
