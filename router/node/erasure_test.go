@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -255,12 +256,16 @@ func (p *plantation) crashAtEachStep() {
 	}
 	// The primary may not have heard of it yet.
 	n1.untilErasure("is confirmed", func(e api.Erasure) bool { return unconfirmed(e) == nil })
-	p.crashAll(func() {})
+	p.crashAll(func() {
+		for _, m := range p.nodes {
+			if notes, err := os.ReadFile(filepath.Join(m.cfg.Data, "erased.json")); len(notes) == 0 {
+				t.Errorf("%s has confirmed, and then lost its note of that: %v", m.cfg.Name, err)
+			}
+		}
+	})
 	n1.erasureIs(api.ErasureDone)
 	crash("at the end", api.ErasureDone, func() {})
-	if e := p.finish(); listsPlace(e, api.RemainsSetAside, "raft") {
-		t.Errorf("a node has lost its notes: %+v", e.Remains)
-	}
+	p.finish()
 }
 
 // n4 has confirmed before it gets a copy, from nodes that still have everything.
