@@ -60,6 +60,7 @@ var histories = []history{
 	{"losses", makeLosses},
 	{"bans", makeBans},
 	{"erasures", makeErasures},
+	{"conversions", makeConversions},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
