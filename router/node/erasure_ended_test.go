@@ -168,3 +168,28 @@ func testDamagedNotesOfErasuresHideNoLog(t *testing.T) {
 		t.Errorf("after the next erasure, %+v remains", e.Remains)
 	}
 }
+
+func TestAnErasureWaitsForTheCopyOfADeletedFork(t *testing.T) {
+	simulate(t, testAnErasureWaitsForTheCopyOfADeletedFork)
+}
+
+func testAnErasureWaitsForTheCopyOfADeletedFork(t *testing.T) {
+	p := newPlantation(t, 2, 1, fastTicks)
+	n1 := p.nodes[0]
+	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
+	key := p.plant("a row that the fork has too")
+	p.put("people", key)
+	n1.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n2", "")
+	n1.untilKinds("staging", "n2")
+	p.remove("people", key)
+	p.halt.Store(new(func(node, step string) bool { return node == "n2" && strings.HasPrefix(step, "wipe ") }))
+	n1.send("DELETE", "/v1/groups/staging?timeout=1s", "") // it can't end while n2 keeps its copy
+
+	n1.beginErasure()
+	n1.untilErasure("lacks only n2, because of that copy", func(e api.Erasure) bool {
+		hasCopy := func(n api.NodeErasure) bool { return strings.Contains(n.Detail, "doesn't run") }
+		return slices.Equal(unconfirmed(e), []string{"n2"}) && slices.ContainsFunc(e.Nodes, hasCopy)
+	})
+	p.halt.Store(nil)
+	p.wantErased(n1.erasureIs(api.ErasureDone))
+}
