@@ -90,6 +90,21 @@ func (c *Cluster) CheckErased(status api.Erasure, erased []string, kept string) 
 	return f.Result("erased_values_gone", detail, len(erased), len(c.Nodes())-excused, keepers), nil
 }
 
+// HasPartialState reports whether a node has the first part of a copy's transfer. An erasure waits for that.
+func (c *Cluster) HasPartialState() (has bool, err error) {
+	err = c.launcher.Do(func() error { // only its thread sees a small disk
+		for _, n := range c.Nodes() {
+			folders, err := fs.Glob(os.DirFS(n.dir), "raft/*/*/snapshot-part-*/snapshot-*/*.receiving")
+			if err != nil {
+				return err
+			}
+			has = has || len(folders) > 0
+		}
+		return nil
+	})
+	return has, err
+}
+
 // search returns the files of a node that have each value. It decodes nothing, so it misses a value that spans two blocks.
 func (c *Cluster) search(n *Node, values []string) (map[string][]string, error) {
 	found := map[string][]string{}

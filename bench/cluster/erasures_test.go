@@ -34,3 +34,21 @@ func TestADeletedValueOnADiskFailsTheCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnUnfinishedTransferIsAPartialState(t *testing.T) {
+	n := &Node{Name: "n1", dir: t.TempDir()}
+	c := &Cluster{nodes: []*Node{n}, launcher: child.NewLauncher()}
+	defer c.launcher.Close()
+	replica := filepath.Join(n.dir, "raft", "host", "1", "snapshot-part-2", "snapshot-2-2")
+	for _, one := range []struct {
+		folder string
+		want   bool
+	}{{"snapshot-00000000000000C9", false}, {"snapshot-00000000000000D0-1.receiving", true}} {
+		if err := os.MkdirAll(filepath.Join(replica, one.folder), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := c.HasPartialState(); err != nil || got != one.want {
+			t.Errorf("%s gives %v, %v", one.folder, got, err)
+		}
+	}
+}

@@ -320,7 +320,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	result.Checks = append(result.Checks, ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
 	if s.erasures != nil {
 		cfg.Progress("checking the erasures")
-		erased, err := s.erasures.check(ctx)
+		erased, err := s.erasures.check(ctx, cfg.Progress)
 		if err != nil {
 			return err
 		}

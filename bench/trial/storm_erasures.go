@@ -3,6 +3,7 @@ package trial
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"lockstep/bench/await"
 	"lockstep/bench/check"
@@ -19,6 +20,8 @@ const (
 	stormTickSpeed = 500
 	// searchedSecrets limits the work of the search after a long storm.
 	searchedSecrets = 20
+	// brokenTransferTime is how long Raft's library keeps a state whose sender was killed, rounded up.
+	brokenTransferTime = 16 * time.Minute
 )
 
 // The group's ids end within a second, so its procedures can be repeated. An old request can't bring a secret back.
@@ -124,10 +127,9 @@ func (t *erasureTrial) call(ctx context.Context, cl *client.Client, document str
 	})
 }
 
-// check waits for the last erasure, and searches the nodes' folders.
-func (t *erasureTrial) check(ctx context.Context) (check.Results, error) {
-	var status api.Erasure
-	err := harness.Await(ctx, cluster.Patience, "the last erasure is done", func(ctx context.Context) (err error) {
+// awaitLast waits until the last erasure is done.
+func (t *erasureTrial) awaitLast(ctx context.Context, limit time.Duration) (status api.Erasure, err error) {
+	err = harness.Await(ctx, limit, "the last erasure is done", func(ctx context.Context) (err error) {
 		await.Sleep(ctx, featurePause) // each look asks all nodes
 		status, err = cluster.AsErasure(t.cluster.Client().Erasure(ctx, t.group, t.mark))
 		if err == nil && status.Status != api.ErasureDone {
@@ -135,6 +137,21 @@ func (t *erasureTrial) check(ctx context.Context) (check.Results, error) {
 		}
 		return err
 	})
+	return status, err
+}
+
+// check waits for the last erasure, and searches the nodes' folders.
+func (t *erasureTrial) check(ctx context.Context, progress func(string)) (check.Results, error) {
+	hasPartialState, err := t.cluster.HasPartialState()
+	if err != nil {
+		return nil, err
+	}
+	limit := cluster.Patience
+	if hasPartialState {
+		progress("a node has a part of a transfer; if that has broken off, the erasure takes a quarter of an hour")
+		limit += brokenTransferTime
+	}
+	status, err := t.awaitLast(ctx, limit)
 	var late check.Finding
 	if err != nil {
 		late.Add("%v", err)
