@@ -60,7 +60,7 @@ func (s *Server) identify(rq *Request) *api.Problem {
 	c := credentialsOf(rq)
 	rq.Caller, err = s.authenticate(c, rq.Directory)
 	// Another node may have added the caller, the key, the task or the first admin just now.
-	lacksCaller := rq.Directory.On && (errors.Is(err, callers.ErrUnknown) || errors.Is(err, callers.ErrUnknownCertificate))
+	lacksCaller := rq.Directory.On && mayBeNewCaller(err)
 	lacksKey := errors.Is(err, callers.ErrSessionKey) && rq.Directory.On
 	lacksAdmin := errors.Is(err, callers.ErrUnknown) && !rq.Directory.On && rq.has(ChangesRights)
 	if lacksCaller || lacksKey || lacksAdmin || errors.Is(err, callers.ErrTaskGone) {
@@ -78,6 +78,14 @@ func (s *Server) identify(rq *Request) *api.Problem {
 		return nil
 	}
 	return api.Unauthenticated(err.Error())
+}
+
+// mayBeNewCaller reports whether a later catalog may know the caller that err refuses.
+func mayBeNewCaller(err error) bool {
+	if errors.Is(err, callers.ErrForeignRecovery) { // no catalog has those
+		return false
+	}
+	return errors.Is(err, callers.ErrUnknown) || errors.Is(err, callers.ErrUnknownCertificate)
 }
 
 // unconfirmedStranger refuses a caller that this node doesn't know and can't look up. The status stays 401, because

@@ -247,6 +247,8 @@ func (l lateDirectory) Identify(token string) (*callers.Token, error) {
 func TestAnOldCatalogRefusesNoNewCaller(t *testing.T) {
 	secret, id, hash := callers.NewSecret()
 	other, _, _ := callers.NewSecret()
+	foreignRecovery, _, _ := callers.NewRecoverySecret()
+	noMajority := &api.Problem{Code: "no_quorum"}
 	before := callers.NewDirectory(true, nil, nil)
 	after := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "app", Hash: hash}, {ID: "c1", Name: "alice"}}, nil)
 	authority := certificate(t, "authority", nil)
@@ -265,7 +267,8 @@ func TestAnOldCatalogRefusesNoNewCaller(t *testing.T) {
 		{name: "a new token", token: secret, status: 200},
 		{name: "a new caller's certificate", certificates: []tls.Certificate{alice}, status: 200},
 		{name: "an unknown token", token: other, status: 401, detail: "or was revoked: send a token"},
-		{name: "no majority", token: secret, failure: &api.Problem{Code: "no_quorum"}, status: 401, detail: "ask another node"},
+		{name: "no majority", token: secret, failure: noMajority, status: 401, detail: "ask another node"},
+		{name: "another node's recovery token", token: foreignRecovery, failure: noMajority, status: 401, detail: `creates one"`},
 	} {
 		t.Run(one.name, func(t *testing.T) {
 			var current atomic.Pointer[callers.Directory]
