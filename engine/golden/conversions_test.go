@@ -45,5 +45,6 @@ func makeConversions(t testing.TB) *primary {
 	if waiting := p.erasures().Waiting; len(waiting) != 1 || waiting[0].Places != places {
 		t.Errorf("the erasures are %+v", waiting)
 	}
+	p.checkpoint()
 	return p.primary
 }

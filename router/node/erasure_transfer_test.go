@@ -30,7 +30,7 @@ func testAnErasureOutlastsABrokenTransfer(t *testing.T) {
 	n1.erasureIs(api.ErasureDone)
 
 	partialStates := func() []string {
-		found, _ := filepath.Glob(filepath.Join(n2.cfg.Data, "raft", "*", "*", "*", "*", "*.receiving"))
+		found, _ := filepath.Glob(filepath.Join(n2.cfg.Data, "raft", "*", "*", "snapshot-part-*", "snapshot-*", "*.receiving"))
 		return found
 	}
 	simulated.network.SetDelay(simulated.address, simulated.address, 50*time.Millisecond)

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// mountOptions make ext4 write only what a program has synced, for as long as a test runs.
+// mountOptions keep ext4 from writing what no program has synced. The kernel still does after about 30 seconds.
+// One sync also stores the changes of all folders, so a Disk rarely shows that the sync of a folder is missing.
 const mountOptions = "loop,commit=3600,noauto_da_alloc,noinit_itable"
 
 // RunWithDisks is like Run, for a test that calls NewDisk. Its process has its own mounts, which end with it.
@@ -20,18 +21,28 @@ func RunWithDisks(t *testing.T, test func(t *testing.T, network *Network)) {
 		inBubble(t, test)
 		return
 	}
-	if output, err := exec.CommandContext(t.Context(), "unshare", "--mount", "true").CombinedOutput(); err != nil {
-		t.Skipf("a power loss needs Linux, root and unshare: %v %s", err, output)
-	}
-	for _, need := range []string{"/dev/loop-control", "/sbin/mkfs.ext4"} {
-		if _, err := os.Stat(need); err != nil {
-			t.Skipf("a power loss needs loop devices and e2fsprogs: %v", err)
+	image := newImage(t)
+	for _, probe := range [][]string{formatCommand(image), mountCommand(image, t.TempDir())} {
+		if output, err := withOwnMounts(t, probe).CombinedOutput(); err != nil {
+			t.Skipf("a power loss needs Linux, root, loop devices and e2fsprogs: %v %s", err, output)
 		}
 	}
-	cmd := Command(t, t.Name())
-	unshared := exec.CommandContext(t.Context(), "unshare", append([]string{"--mount"}, cmd.Args...)...)
-	unshared.Env = cmd.Env
-	runProcess(t, unshared)
+	plain := Command(t, t.Name())
+	cmd := withOwnMounts(t, plain.Args)
+	cmd.Env = plain.Env
+	runProcess(t, cmd)
+}
+
+func withOwnMounts(t *testing.T, command []string) *exec.Cmd {
+	return exec.CommandContext(t.Context(), "unshare", append([]string{"-m"}, command...)...)
+}
+
+func formatCommand(image string) []string {
+	return []string{"/sbin/mkfs.ext4", "-q", "-E", "lazy_itable_init=1,lazy_journal_init=1", image, "4G"}
+}
+
+func mountCommand(image, folder string) []string {
+	return []string{"mount", "-t", "ext4", "-o", mountOptions, image, folder}
 }
 
 // Disk is a real file system that can lose its power. It lives in a file, which has only what the kernel has written out.
@@ -46,7 +57,7 @@ type Disk struct {
 func NewDisk(t *testing.T) *Disk {
 	t.Helper()
 	d := &Disk{Folder: t.TempDir(), t: t, image: newImage(t)}
-	d.run("/sbin/mkfs.ext4", "-q", "-E", "lazy_itable_init=1,lazy_journal_init=1", d.image, "4G")
+	d.run(formatCommand(d.image)...)
 	d.mount()
 	t.Cleanup(d.unmount)
 	return d
@@ -76,7 +87,7 @@ func (d *Disk) copyImage() (path string) {
 	path = newImage(d.t)
 	for {
 		before := d.lastWrite()
-		d.run("cp", "--sparse=always", d.image, path)
+		d.run("cp", d.image, path) // it keeps the holes
 		if d.lastWrite().Equal(before) {
 			return path
 		}
@@ -93,13 +104,13 @@ func (d *Disk) lastWrite() time.Time {
 
 func newImage(t *testing.T) string { return filepath.Join(t.TempDir(), "disk") }
 
-func (d *Disk) mount() { d.run("mount", "-t", "ext4", "-o", mountOptions, d.image, d.Folder) }
+func (d *Disk) mount() { d.run(mountCommand(d.image, d.Folder)...) }
 
-func (d *Disk) unmount() { d.run("umount", "--lazy", d.Folder) }
+func (d *Disk) unmount() { d.run("umount", "-l", d.Folder) }
 
-func (d *Disk) run(program string, args ...string) {
+func (d *Disk) run(command ...string) {
 	d.t.Helper()
-	if output, err := exec.Command(program, args...).CombinedOutput(); err != nil {
-		d.t.Fatalf("%s %q: %v\n%s", program, args, err, output)
+	if output, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
+		d.t.Fatalf("%q: %v\n%s", command, err, output)
 	}
 }

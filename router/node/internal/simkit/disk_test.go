@@ -21,8 +21,11 @@ func TestAPowerLossKeepsOnlyWhatWasSynced(t *testing.T) {
 			}
 		}
 		writeSynced("kept")
+		if err := os.WriteFile(filepath.Join(disk.Folder, "unsynced"), []byte("text"), 0o600); err != nil {
+			t.Fatal(err)
+		}
 		LosePower([]*Disk{disk}, func() { writeSynced("too late") })
-		for name, wantsText := range map[string]bool{"kept": true, "too late": false} {
+		for name, wantsText := range map[string]bool{"kept": true, "unsynced": false, "too late": false} {
 			text, err := os.ReadFile(filepath.Join(disk.Folder, name))
 			if hasText := string(text) == "text"; hasText != wantsText {
 				t.Errorf("%s has %q, %v", name, text, err)
