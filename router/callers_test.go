@@ -263,17 +263,21 @@ func TestAnOldCatalogRefusesNoNewCaller(t *testing.T) {
 		failure      error
 		status       int
 		detail       string
+		isAtOnce     bool // without catching up
 	}{
 		{name: "a new token", token: secret, status: 200},
 		{name: "a new caller's certificate", certificates: []tls.Certificate{alice}, status: 200},
 		{name: "an unknown token", token: other, status: 401, detail: "or was revoked: send a token"},
 		{name: "no majority", token: secret, failure: noMajority, status: 401, detail: "ask another node"},
-		{name: "another node's recovery token", token: foreignRecovery, failure: noMajority, status: 401, detail: `creates one"`},
+		{name: "another node's recovery token", token: foreignRecovery, status: 401, detail: "only at its own node", isAtOnce: true},
 	} {
 		t.Run(one.name, func(t *testing.T) {
 			var current atomic.Pointer[callers.Directory]
 			current.Store(before)
 			catchUp := func() error {
+				if one.isAtOnce {
+					t.Error("the node catches up, although no catalog can help")
+				}
 				if one.failure == nil {
 					current.Store(after)
 				}

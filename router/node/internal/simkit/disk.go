@@ -87,7 +87,7 @@ func (d *Disk) copyImage() (path string) {
 	path = newImage(d.t)
 	for {
 		before := d.lastWrite()
-		d.run("cp", d.image, path) // it keeps the holes
+		d.run("cp", d.image, path) // GNU's keeps the holes
 		if d.lastWrite().Equal(before) {
 			return path
 		}
