@@ -201,6 +201,8 @@ func startSession(t *testing.T, port int) *documents.Session {
 		"LOCKSTEP_CHECK_EVERY=1h",   // otherwise slower machines record more comparisons
 		"LOCKSTEP_DISK_WARNING=0",   // as in TestMain
 		"LOCKSTEP_RAFT_PROFILE=wan", // otherwise a busy machine causes elections that no document shows
+		// A fork skips a million revisions. Its first comparison would be due at once, and race with the next command.
+		"LOCKSTEP_CHECK_REVISIONS=1000000000",
 	}
 	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS", "GOTOOLCHAIN", "CGO_ENABLED"} {
 		value, err := exec.Command("go", "env", name).Output()
