@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -129,6 +130,26 @@ func (m *member) scrubbed() {
 			m.tryToLead()
 		}
 		return strings.Contains(m.must("GET", "/metrics", ""), want)
+	})
+}
+
+// Only the number of revisions can make a comparison due here.
+func TestABusyGroupIsComparedBeforeItsTime(t *testing.T) {
+	t.Parallel()
+	const revisions = 5
+	n := checked(t, func(_ string, cfg *node.Config) {
+		cfg.CheckEvery, cfg.ScrubEvery = time.Hour, 0
+		cfg.CheckRevisions = revisions
+	})[0]
+	for i := range revisions {
+		n.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "Ann", "balance": 1}}`, i))
+	}
+	compared := regexp.MustCompile(`lockstep_verified_revision\{digest="running",group="bank"\} [1-9]`)
+	awaits(t, "a comparison of the running digests", func() bool {
+		if n.group().Primary != n.cfg.Name {
+			n.tryToLead()
+		}
+		return compared.MatchString(n.must("GET", "/metrics", ""))
 	})
 }
 
