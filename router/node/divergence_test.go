@@ -142,13 +142,10 @@ func TestABusyGroupIsComparedBeforeItsTime(t *testing.T) {
 		cfg.CheckRevisions = revisions
 	})[0]
 	for i := range revisions {
-		n.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "Ann", "balance": 1}}`, i))
+		n.openAccount(fmt.Sprint("a", i))
 	}
 	compared := regexp.MustCompile(`lockstep_verified_revision\{digest="running",group="bank"\} [1-9]`)
 	awaits(t, "a comparison of the running digests", func() bool {
-		if n.group().Primary != n.cfg.Name {
-			n.tryToLead()
-		}
 		return compared.MatchString(n.must("GET", "/metrics", ""))
 	})
 }
