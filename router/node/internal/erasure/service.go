@@ -100,6 +100,9 @@ func (s *Service) serveQuestion(ctx context.Context, asked remote.Question) (any
 }
 
 func (s *Service) answer(ctx context.Context, q question) (a answer) {
+	if !s.knowsShard(ctx, q) {
+		return outdatedAnswer(s.Self.Config.Name)
+	}
 	a.Confirmed, a.Detail = s.cleaner.progress(q)
 	if q.Clean && !a.Confirmed {
 		s.cleaner.order(q)
@@ -108,6 +111,27 @@ func (s *Service) answer(ctx context.Context, q question) (a answer) {
 		a.Remains = append(s.setAside(q), s.oldBackups(ctx, q)...)
 	}
 	return a
+}
+
+// knowsShard reports whether this node's catalog has the shard that the group has now. A catalog from before
+// a recovery doesn't count this node's old copy among the group's former ones, so the node would overlook it.
+func (s *Service) knowsShard(ctx context.Context, q question) bool {
+	knows := func() bool {
+		g, exists := s.Catalog.Current().Group(q.Group)
+		return exists && g.Shard == q.Shard
+	}
+	if !knows() {
+		s.Catalog.TryCatchUp(ctx)
+	}
+	return knows()
+}
+
+func outdatedAnswer(node string) answer {
+	const advice = "its catalog is behind, so its backups and set-aside data can't be listed: ask again later"
+	return answer{
+		Detail:  "its catalog is behind: if that stays, lockstep status says why",
+		Remains: []api.Remainder{{Kind: api.RemainsOnNode, Node: node, Do: advice}},
+	}
 }
 
 // askAll returns an answer for each node of the catalog.

@@ -24,6 +24,9 @@ const (
 	cleaningTimePerGiB = 5 * time.Minute
 )
 
+// catalogWait outlasts an election of the catalog's leader.
+const catalogWait = 3 * time.Second
+
 func dueTime(c *replica.Replica, e engine.Erasure) time.Time {
 	gibibytes := time.Duration(c.State.DiskBytes() >> 30)
 	return timeOf(e.DueMillis).Add(cleaningTime + gibibytes*cleaningTimePerGiB).Truncate(time.Minute)
@@ -130,6 +133,7 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 		out.Due = dueTime(c, e)
 		out.Overdue = s.Self.Clock.Now().After(out.Due)
 	}
+	isWhole := s.hasWholeCatalog(ctx)
 	cat := s.Catalog.Current()
 	forks := forksOf(cat, c.Group, e)
 	places, err := placesOf(e, forks.deleted)
@@ -138,6 +142,10 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 	}
 	out.Remains = append(out.Remains, elsewhere(cat, c.Group, forks)...)
 	out.Remains = addPlaces(out.Remains, places)
+	if !isWhole {
+		const advice = "this node can't reach the catalog, so it may lack the newest forks, mirrors and nodes: ask again later"
+		out.Remains = append(out.Remains, api.Remainder{Kind: api.RemainsUnnamed, Do: advice})
+	}
 	for i, a := range s.askAll(ctx, cat, question{Group: c.Group, Shard: c.Shard, Erasure: e, List: true, DeletedForks: forks.deleted}) {
 		node := api.NodeErasure{Node: cat.Nodes[i].Name, Confirmed: a.Confirmed, Detail: a.Detail}
 		if out.Status == api.ErasureDone { // a later copy was made of a clean one
@@ -149,6 +157,13 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 		out.Nodes, out.Remains = append(out.Nodes, node), addNew(out.Remains, a.Remains)
 	}
 	return out, nil
+}
+
+// hasWholeCatalog waits only briefly, because a status is also wanted while the catalog has no majority.
+func (s *Service) hasWholeCatalog(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, catalogWait)
+	defer cancel()
+	return s.Catalog.CatchUp(ctx) == nil
 }
 
 // describeState returns what the group itself knows of an erasure.
