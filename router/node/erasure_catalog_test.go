@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 )
 
 // catalogGate keeps one node from applying changes of the catalog. It can be closed once.
+// The node must not lead the catalog. In a new cluster, n1 does.
 type catalogGate struct {
 	node     string
 	isClosed atomic.Bool
@@ -38,6 +40,24 @@ func (g *catalogGate) install(cfg *node.Config) {
 	})
 }
 
+// wantWaitFor checks that the erasure doesn't end without a node, although that node answers.
+func (p *plantation) wantWaitFor(name string) api.Erasure {
+	p.t.Helper()
+	othersHaveConfirmed := func(e api.Erasure) bool {
+		return !slices.ContainsFunc(e.Nodes, func(n api.NodeErasure) bool {
+			isSilent := strings.Contains(n.Detail, "doesn't answer")
+			return isSilent || n.Node != name && !n.Confirmed
+		})
+	}
+	p.nodes[0].untilErasure("needs no other node", othersHaveConfirmed)
+	staysIdle(p.t, 5*time.Second) // the primary asks several times
+	e := p.nodes[0].erasure()
+	if e.Status != api.ErasureCleaning || !slices.Equal(unconfirmed(e), []string{name}) {
+		p.t.Fatalf("the value is in %q, but the erasure is %+v", p.filesWith(p.values[0]), e)
+	}
+	return e
+}
+
 func TestANodeWithAnOldCatalogConfirmsNoErasure(t *testing.T) {
 	simulate(t, testANodeWithAnOldCatalogConfirmsNoErasure)
 }
@@ -60,15 +80,8 @@ func testANodeWithAnOldCatalogConfirmsNoErasure(t *testing.T) {
 
 	gate.isClosed.Store(true)
 	n2.start()
-	n1.untilErasure("has an answer of n2", func(e api.Erasure) bool {
-		return !slices.ContainsFunc(e.Nodes, func(n api.NodeErasure) bool { return strings.Contains(n.Detail, "doesn't answer") })
-	})
-	staysIdle(t, 5*time.Second) // the primary asks several times
-	e := n1.erasure()
-	if e.Status != api.ErasureCleaning || !slices.Equal(unconfirmed(e), []string{"n2"}) {
-		t.Fatalf("n2 has the row in %q, but the erasure is %+v", p.filesWith(p.values[0]), e)
-	}
-	if !slices.ContainsFunc(e.Remains, func(r api.Remainder) bool { return r.Kind == api.RemainsOnNode && r.Node == "n2" }) {
+	e := p.wantWaitFor("n2")
+	if !slices.ContainsFunc(e.Remains, func(r api.Remainder) bool { return r.Kind == api.RemainsUnnamed && r.Node == "n2" }) {
 		t.Errorf("n2 can't list its set-aside data, but the status lists only %+v", e.Remains)
 	}
 
@@ -103,4 +116,34 @@ func testANodeWithAnOldCatalogHidesNoFork(t *testing.T) {
 	if e := n2.erasure(); !listsPlace(e, api.RemainsInFork, "staging") || listsPlace(e, api.RemainsUnnamed, "") {
 		t.Errorf("with the whole catalog, n2 lists %+v", e.Remains)
 	}
+}
+
+func TestANodeWithAnOldCatalogCleansTheLogOfADeletedGroup(t *testing.T) {
+	simulate(t, testANodeWithAnOldCatalogCleansTheLogOfADeletedGroup)
+}
+
+func testANodeWithAnOldCatalogCleansTheLogOfADeletedGroup(t *testing.T) {
+	gate := newCatalogGate("n2")
+	defer gate.open()
+	p := newPlantation(t, 3, 1, fastTicks, gate.install)
+	n1 := p.nodes[0]
+	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
+	n1.must("POST", "/v1/groups", `{"name": "shop", "nodes": ["n2"]}`)
+	n1.must("PUT", "/v1/groups/shop/schema", erasedSchema)
+	id := p.plantIn("n2/raft/", "an id of the deleted group")
+	n1.must("POST", "/v1/groups/shop/transactions", fmt.Sprintf(`{"id": %q, "steps": []}`, id))
+	p.wantFound(p.values)
+
+	gate.isClosed.Store(true)
+	n1.send("DELETE", "/v1/groups/shop?timeout=1s", "") // it can't end while n2 keeps its copy
+	n1.beginErasure()
+	p.wantWaitFor("n2")
+
+	// n2 now knows of the deletion, but still has its copy.
+	p.halt.Store(new(func(node, step string) bool { return node == "n2" && strings.HasPrefix(step, "wipe ") }))
+	gate.open()
+	p.wantWaitFor("n2")
+
+	p.halt.Store(nil)
+	p.wantErased(n1.erasureIs(api.ErasureDone))
 }

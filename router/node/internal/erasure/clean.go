@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
@@ -123,25 +124,53 @@ func (k *cleaner) hasLostNote(q question) bool {
 
 // checkStoppedCopies names the state of a copy that doesn't run. The node is about to start it, wipe it or set it aside.
 func (k *cleaner) checkStoppedCopies(q question, running uint64) error {
+	shards := k.shardsWithForks(q)
+	folder, err := k.findState(func(r datadir.ReplicaID) bool {
+		return slices.Contains(shards, r.Shard) && r != datadir.ReplicaID{Shard: q.Shard, Replica: running}
+	})
+	if folder != "" {
+		return fmt.Errorf("the copy in %s doesn't run: lockstep status says why", folder)
+	}
+	return err
+}
+
+// checkDeletedGroups names the state of a deleted group. Its log goes before that state, and must go before the scrub.
+func (k *cleaner) checkDeletedGroups(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	if err := k.Catalog.CatchUp(ctx); err != nil {
+		return fmt.Errorf("catching up with the catalog: %w", err)
+	}
+	cat := k.Catalog.Current()
+	folder, err := k.findState(func(r datadir.ReplicaID) bool {
+		return !catalog.IsSystem(r.Shard) && !cat.KnowsShardOf(datadir.ReplicaName(r.Shard, r.Replica))
+	})
+	if folder != "" {
+		return fmt.Errorf("it hasn't removed the copy in %s yet, whose group was deleted", folder)
+	}
+	return err
+}
+
+// findState returns the folder of a wanted copy that has a state, or "".
+func (k *cleaner) findState(isWanted func(datadir.ReplicaID) bool) (string, error) {
 	onDisk, err := k.Dir.Replicas()
 	if err != nil {
-		return err
+		return "", err
 	}
-	shards := k.shardsWithForks(q)
 	for _, r := range onDisk {
-		if !slices.Contains(shards, r.Shard) || r == (datadir.ReplicaID{Shard: q.Shard, Replica: running}) {
+		if !isWanted(r) {
 			continue
 		}
 		folder := filepath.Join(datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica))
 		files, err := os.ReadDir(filepath.Join(k.Dir.Path, folder))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+			return "", err
 		}
 		if len(files) > 0 { // a witness has none
-			return fmt.Errorf("the copy in %s doesn't run: lockstep status says why", filepath.ToSlash(folder))
+			return filepath.ToSlash(folder), nil
 		}
 	}
-	return nil
+	return "", nil
 }
 
 // shardsOf returns the group's shard, and those from before its recoveries.
@@ -237,6 +266,9 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	c, id := k.replicaOf(j.question)
 	// A copy that is wiped after the scrub would leave its log behind.
 	if err := k.checkStoppedCopies(j.question, id); err != nil {
+		return err
+	}
+	if err := k.checkDeletedGroups(ctx); err != nil {
 		return err
 	}
 	if c != nil {

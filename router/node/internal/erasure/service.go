@@ -101,7 +101,7 @@ func (s *Service) serveQuestion(ctx context.Context, asked remote.Question) (any
 
 func (s *Service) answer(ctx context.Context, q question) (a answer) {
 	if !s.knowsShard(ctx, q) {
-		return outdatedAnswer(s.Self.Config.Name)
+		return mismatchAnswer(s.Self.Config.Name)
 	}
 	a.Confirmed, a.Detail = s.cleaner.progress(q)
 	if q.Clean && !a.Confirmed {
@@ -126,12 +126,11 @@ func (s *Service) knowsShard(ctx context.Context, q question) bool {
 	return knows()
 }
 
-func outdatedAnswer(node string) answer {
-	const advice = "its catalog is behind, so its backups and set-aside data can't be listed: ask again later"
-	return answer{
-		Detail:  "its catalog is behind: if that stays, lockstep status says why",
-		Remains: []api.Remainder{{Kind: api.RemainsOnNode, Node: node, Do: advice}},
-	}
+// mismatchAnswer doesn't say who is behind, because that can also be the node that asks.
+func mismatchAnswer(node string) answer {
+	const detail = "its catalog doesn't match this copy of the group yet"
+	const advice = detail + ", so its backups and set-aside data can't be listed: ask again later"
+	return answer{Detail: detail, Remains: []api.Remainder{{Kind: api.RemainsUnnamed, Node: node, Do: advice}}}
 }
 
 // askAll returns an answer for each node of the catalog.

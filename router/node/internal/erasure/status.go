@@ -143,8 +143,8 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 	out.Remains = append(out.Remains, elsewhere(cat, c.Group, forks)...)
 	out.Remains = addPlaces(out.Remains, places)
 	if !isWhole {
-		const advice = "this node can't reach the catalog, so it may lack the newest forks, mirrors and nodes: ask again later"
-		out.Remains = append(out.Remains, api.Remainder{Kind: api.RemainsUnnamed, Do: advice})
+		const advice = "its catalog may be behind, so the list may lack the newest forks, mirrors and nodes: ask again later"
+		out.Remains = append(out.Remains, api.Remainder{Kind: api.RemainsUnnamed, Node: s.Self.Config.Name, Do: advice})
 	}
 	for i, a := range s.askAll(ctx, cat, question{Group: c.Group, Shard: c.Shard, Erasure: e, List: true, DeletedForks: forks.deleted}) {
 		node := api.NodeErasure{Node: cat.Nodes[i].Name, Confirmed: a.Confirmed, Detail: a.Detail}
