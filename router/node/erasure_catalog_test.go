@@ -136,6 +136,7 @@ func testANodeWithAnOldCatalogCleansTheLogOfADeletedGroup(t *testing.T) {
 
 	gate.isClosed.Store(true)
 	n1.send("DELETE", "/v1/groups/shop?timeout=1s", "") // it can't end while n2 keeps its copy
+	n1.refuses("GET", "/v1/groups/shop/schema", "", 404, "unknown_group", "shop")
 	n1.beginErasure()
 	p.wantWaitFor("n2")
 

@@ -160,6 +160,11 @@ func (c *Catalog) KnowsShardOf(name string) bool {
 	})
 }
 
+// Lacks reports whether a shard belongs to no group and to no catalog, as after a deletion.
+func (c *Catalog) Lacks(shard uint64) bool {
+	return !IsSystem(shard) && !c.KnowsShardOf(strconv.FormatUint(shard, 10))
+}
+
 // Replica returns a group's replica on a node.
 func (c *Catalog) Replica(group string, node txlog.NodeID) (Replica, bool) {
 	for _, p := range c.findReplicas(group) {

@@ -186,6 +186,10 @@ func (e *eraser) awaitDone(group string, mark uint64) (status api.Erasure) {
 		if err == nil && status.Status != api.ErasureDone && !neverBegan {
 			err = fmt.Errorf("never erased: its status is %+v", status)
 		}
+		lacksCatalog := func(r api.Remainder) bool { return r.Kind == api.RemainsUnnamed && r.Node != "" }
+		if err == nil && slices.ContainsFunc(status.Remains, lacksCatalog) {
+			err = fmt.Errorf("a node's catalog is behind: the status is %+v", status)
+		}
 		if slices.ContainsFunc(e.machinesThatAre(inService), (*machine).hasPartialState) {
 			excusedAt = time.Now()
 		}
