@@ -41,7 +41,9 @@ func (n *Node) listSubjects() subject.List {
 		dropSubject(),
 		n.mover.Subject(),
 		tickSubject(),
-		erasure.Subject(erasure.Deps{Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups}),
+		erasure.Subject(erasure.Deps{
+			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Ledger: n.reconciler,
+		}),
 	)
 }
 

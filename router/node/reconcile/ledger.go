@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
 	"lockstep/router/node/internal/former"
 )
 
@@ -13,6 +14,9 @@ import (
 const ledgerFile = "shards.json"
 
 func (rc *Reconciler) ledger() former.Ledger { return *rc.stored.Load() }
+
+// ListsLogOf reports whether a replica's log is set-aside data, which only an operator may discard.
+func (rc *Reconciler) ListsLogOf(r datadir.ReplicaID) bool { return rc.ledger().ListsLogOf(r) }
 
 // follow lets the ledger follow a catalog. That must come before any replica is created or wiped by it (basis).
 func (rc *Reconciler) follow(cat *catalog.Catalog) error {

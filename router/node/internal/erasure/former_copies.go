@@ -77,16 +77,16 @@ func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 		if err != nil {
 			return err
 		}
-		aside, err := k.Dir.Aside(shard)
-		if err != nil {
-			return err
-		}
 		for _, id := range replicas {
 			r := datadir.ReplicaID{Shard: shard, Replica: id}
+			hasState, err := k.hasState(r)
+			if err != nil {
+				return err
+			}
 			wasSource := r == source || cat.WasSource(shard, id)
 			switch {
-			case k.Dir.Has(shard, id), slices.Contains(aside, r):
-			case wasSource && !k.Replicas.IsSeed(cat, r):
+			case hasState:
+			case wasSource && !k.Replicas.IsSeed(cat, r) && !k.Ledger.ListsLogOf(r):
 				if err := logs.RemoveData(ctx, shard, id); err != nil {
 					return fmt.Errorf("removing the log from before the group's recovery: %w", err)
 				}
@@ -103,12 +103,11 @@ func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 func (k *cleaner) clearSourcesOfDeletedGroups(ctx context.Context) error {
 	logs := k.Replicas.Logs()
 	for _, r := range k.Catalog.Current().SourcesOfDeletedGroups() {
-		aside, err := k.Dir.Aside(r.Shard)
+		hasState, err := k.hasState(r)
 		if err != nil {
 			return err
 		}
-		hasState := k.Dir.Has(r.Shard, r.Replica) || slices.Contains(aside, r)
-		if hasState || !logs.HasData(r.Shard, r.Replica) {
+		if hasState || k.Ledger.ListsLogOf(r) || !logs.HasData(r.Shard, r.Replica) {
 			continue
 		}
 		if err := logs.RemoveData(ctx, r.Shard, r.Replica); err != nil {
@@ -117,6 +116,15 @@ func (k *cleaner) clearSourcesOfDeletedGroups(ctx context.Context) error {
 		k.Self.Log.Info("deleted the log that a recovery has left", "shard", r.Shard, "replica", r.Replica)
 	}
 	return nil
+}
+
+// hasState looks into the folder aside last, because the node may be moving the state there.
+func (k *cleaner) hasState(r datadir.ReplicaID) (bool, error) {
+	if k.Dir.Has(r.Shard, r.Replica) {
+		return true, nil
+	}
+	aside, err := k.Dir.Aside(r.Shard)
+	return slices.Contains(aside, r), err
 }
 
 // asideLogs returns the set-aside copies that still have their logs.

@@ -37,6 +37,7 @@ type Deps struct {
 	Replicas *replica.Set
 	Remote   Remote
 	Backups  Backups
+	Ledger   Ledger
 }
 
 // Remote is implemented by remote.Caller.
@@ -47,6 +48,11 @@ type Remote interface {
 // Backups is implemented by backup.Manager.
 type Backups interface {
 	FilesOf(ctx context.Context, groups []string) (byPlace map[string][]backups.Backup, err error)
+}
+
+// Ledger is implemented by reconcile.Reconciler.
+type Ledger interface {
+	ListsLogOf(r datadir.ReplicaID) bool
 }
 
 // Service is this node's part in all erasures.

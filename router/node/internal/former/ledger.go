@@ -205,8 +205,8 @@ func (l Ledger) quarantines(r datadir.ReplicaID) bool {
 	return l.has(func(c Copy) bool { return c.IsQuarantined() && c.Of == r })
 }
 
-// listsLogOf reports whether a replica's log is listed data even without a state.
-func (l Ledger) listsLogOf(r datadir.ReplicaID) bool {
+// ListsLogOf reports whether a replica's log is listed data even without a state.
+func (l Ledger) ListsLogOf(r datadir.ReplicaID) bool {
 	return l.has(func(c Copy) bool { return c.IsListed() && !c.IsQuarantined() && c.Of == r })
 }
 

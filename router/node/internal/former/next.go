@@ -55,7 +55,8 @@ import (
 // # What is decided elsewhere
 //
 // A snapshot overwrites the state of a running replica, if package outvote allows it. Package selfcheck begins new logs
-// and states when an operator salvages a damaged folder. All other removals are of files that are unfinished or duplicates.
+// and states when an operator salvages a damaged folder. An erasure removes the log that a recovery has left on its
+// source, unless that is listed. All other removals are of files that are unfinished or duplicates.
 //
 // # The exceptions
 //
@@ -203,7 +204,7 @@ func clearListed(l Ledger, r Replica) Step {
 	switch {
 	case r.Place == Filled:
 		return r.step(SetAside)
-	case bareLog && l.listsLogOf(r.ID):
+	case bareLog && l.ListsLogOf(r.ID):
 		return r.step(AdoptLog)
 	case bareLog:
 		return r.remove(RemoveLog, NoState)
