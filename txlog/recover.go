@@ -86,19 +86,18 @@ func (s *logStore) between(shard, replica, first, last uint64) ([]raftpb.Entry, 
 	return entries, err
 }
 
-// LogsOf returns the replicas of a group that have a log on this host, whether they run or not.
-func (h *Host) LogsOf(shard uint64) (replicas []uint64, err error) {
-	err = h.withLog(func(s *logStore) error {
+// AllLogs returns the replicas that have a log on this host, by group. They need not run.
+func (h *Host) AllLogs() (map[uint64][]uint64, error) {
+	replicas := map[uint64][]uint64{}
+	err := h.withLog(func(s *logStore) error {
 		all, err := s.ListNodeInfo()
 		for _, one := range all {
-			if one.ShardID == shard {
-				replicas = append(replicas, one.ReplicaID)
-			}
+			replicas[one.ShardID] = append(replicas[one.ShardID], one.ReplicaID)
 		}
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("txlog: listing the logs of group %d: %w", shard, err)
+		return nil, fmt.Errorf("txlog: listing the logs: %w", err)
 	}
 	return replicas, nil
 }

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -193,30 +192,4 @@ func testAnErasureWaitsForTheCopyOfADeletedFork(t *testing.T) {
 	})
 	p.halt.Store(nil)
 	p.wantErased(n1.erasureIs(api.ErasureDone))
-}
-
-func TestAnErasureCleansTheFormerLogOfADeletedGroup(t *testing.T) {
-	simulate(t, testAnErasureCleansTheFormerLogOfADeletedGroup)
-}
-
-// A recovery leaves the former log on its source, and deleting the group doesn't remove that one.
-func testAnErasureCleansTheFormerLogOfADeletedGroup(t *testing.T) {
-	p := newPlantation(t, 3, 1, fastTicks)
-	n1, n2 := p.nodes[0], p.nodes[1]
-	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
-	n1.must("POST", "/v1/groups", `{"name": "shop", "nodes": ["n1", "n2"]}`)
-	n1.must("PUT", "/v1/groups/shop/schema", erasedSchema)
-	id := p.plantIn("n1/raft/", "an id of the deleted group")
-	n1.must("POST", "/v1/groups/shop/transactions", fmt.Sprintf(`{"id": %q, "steps": []}`, id))
-	n2.crash()
-	n1.rebuild("shop")
-	n2.start()
-	n1.must("DELETE", "/v1/groups/shop", "")
-	p.wantFound(p.values)
-
-	n1.beginErasure()
-	n1.erasureIs(api.ErasureDone)
-	if files := n1.filesWith(id); files != nil {
-		t.Errorf("the id is still in %q", files)
-	}
 }

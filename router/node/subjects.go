@@ -42,7 +42,7 @@ func (n *Node) listSubjects() subject.List {
 		n.mover.Subject(),
 		tickSubject(),
 		erasure.Subject(erasure.Deps{
-			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Ledger: n.reconciler,
+			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Former: n.reconciler,
 		}),
 	)
 }

@@ -80,16 +80,6 @@ func (c *Catalog) WasSource(shard, replica uint64) bool {
 	return slices.ContainsFunc(c.Recoveries, func(r Recovery) bool { return r.sourceShard == shard && r.sourceReplica == replica })
 }
 
-// SourcesOfDeletedGroups returns the replicas that groups were rebuilt from, if those groups have been deleted since.
-func (c *Catalog) SourcesOfDeletedGroups() (sources []datadir.ReplicaID) {
-	for _, r := range c.Recoveries {
-		if r.sourceShard != 0 && c.Lacks(r.sourceShard) {
-			sources = append(sources, datadir.ReplicaID{Shard: r.sourceShard, Replica: r.sourceReplica})
-		}
-	}
-	return sources
-}
-
 // KeptAfter returns the revisions from which a group was rebuilt after an incarnation. Restores
 // of single groups don't count.
 func (c *Catalog) KeptAfter(g Group, incarnation uint64) (revisions []uint64) {

@@ -20,10 +20,11 @@ type round struct {
 	// catchUpErr keeps each further copy from waiting for a catalog without a majority.
 	catchUpErr error
 
-	// unwiped and aside are one listing of the disk, by shard. It is older than the step CatchUp and than each reading of
-	// the ledger. So the catalog and the ledger know every replica in it.
-	unwiped map[uint64][]datadir.ReplicaID
-	aside   map[uint64][]datadir.ReplicaID
+	// unwiped, aside and bareLogs are one listing of the disk, by shard. It is older than the step CatchUp and than each
+	// reading of the ledger. So the catalog and the ledger know every replica in it.
+	unwiped  map[uint64][]datadir.ReplicaID
+	aside    map[uint64][]datadir.ReplicaID
+	bareLogs map[uint64][]datadir.ReplicaID
 
 	progress map[datadir.ReplicaID]former.Progress
 }
@@ -39,6 +40,14 @@ func (rc *Reconciler) newRound(view former.View, unwiped []datadir.ReplicaID) (*
 		ro.unwiped[r.Shard] = append(ro.unwiped[r.Shard], r)
 	}
 	return ro, nil
+}
+
+// unwipedOf adds the bare logs of a deleted group. It asks the catalog each time, because the round may catch up.
+func (ro *round) unwipedOf(shard uint64) []datadir.ReplicaID {
+	if len(ro.bareLogs[shard]) > 0 && ro.view.Catalog.Lacks(shard) {
+		return slices.Concat(ro.unwiped[shard], ro.bareLogs[shard])
+	}
+	return ro.unwiped[shard]
 }
 
 // unwiped returns the replicas that are neither wiped nor set aside. A lost one may have only its log left.
@@ -58,6 +67,24 @@ func (rc *Reconciler) unwiped() ([]datadir.ReplicaID, error) {
 
 func (rc *Reconciler) hasOnlyItsLog(r datadir.ReplicaID) bool {
 	return !exists(rc.asideDir(r)) && rc.Replicas.Logs().HasData(r.Shard, r.Replica)
+}
+
+// BareLogs returns the logs that have no state in its place or in aside, by shard. A recovery leaves one on its source.
+func (rc *Reconciler) BareLogs() (map[uint64][]datadir.ReplicaID, error) {
+	logs, err := rc.Replicas.Logs().AllLogs()
+	if err != nil {
+		return nil, err
+	}
+	bare := map[uint64][]datadir.ReplicaID{}
+	for shard, replicas := range logs {
+		for _, id := range replicas {
+			r := datadir.ReplicaID{Shard: shard, Replica: id}
+			if !exists(rc.placeDir(r)) && rc.hasOnlyItsLog(r) { // in this order, because the state may be moving aside
+				bare[shard] = append(bare[shard], r)
+			}
+		}
+	}
+	return bare, rc.Self.Ctx.Err() // a stopping node finds no logs
 }
 
 // viewOf may be called only by Run, which alone changes the folder's identity.
@@ -81,6 +108,11 @@ func (rc *Reconciler) shardsOf(ro *round) (shards []uint64) {
 	for shard := range ro.aside {
 		shards = append(shards, shard)
 	}
+	for shard := range ro.bareLogs {
+		if ro.view.Catalog.Lacks(shard) {
+			shards = append(shards, shard)
+		}
+	}
 	for _, c := range rc.ledger().In(former.Doubted, former.Spare) {
 		shards = append(shards, c.Of.Shard)
 	}
@@ -91,7 +123,7 @@ func (rc *Reconciler) shardsOf(ro *round) (shards []uint64) {
 // gather brings the facts about a shard up to date, and returns the ledger that belongs to them.
 func (rc *Reconciler) gather(ro *round, f *former.Facts) (former.Ledger, error) {
 	ledger := rc.ledger() // before the disk, so that data which salvage is deleting never seems unlisted
-	ids := slices.Concat(ro.unwiped[f.Shard], ro.aside[f.Shard])
+	ids := slices.Concat(ro.unwipedOf(f.Shard), ro.aside[f.Shard])
 	for _, c := range ledger.Copies {
 		if c.Of.Shard == f.Shard {
 			ids = append(ids, c.Of)
@@ -122,7 +154,7 @@ func (rc *Reconciler) lookAt(ro *round, id datadir.ReplicaID) former.Replica {
 		Aside:       exists(rc.asideDir(id)),
 		Quarantined: exists(rc.Dir.QuarantineDir(id)),
 		HasLog:      rc.Replicas.Logs().HasData(id.Shard, id.Replica), // after the folders, because salvage deletes the log first
-		Unwiped:     slices.Contains(ro.unwiped[id.Shard], id),
+		Unwiped:     slices.Contains(ro.unwipedOf(id.Shard), id),
 		Diverged:    rc.Replicas.Diverged(id),
 		Seed:        ro.view.Catalog != nil && rc.Replicas.IsSeed(ro.view.Catalog, id),
 		Progress:    ro.progress[id],

@@ -31,6 +31,9 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if ro.bareLogs, err = rc.BareLogs(); err != nil {
+		return err
+	}
 	if err := rc.noteGoing(ro); err != nil {
 		return err
 	}

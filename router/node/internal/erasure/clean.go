@@ -228,9 +228,6 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	if err := k.clearBareLogs(ctx, j.question); err != nil {
 		return err
 	}
-	if err := k.clearSourcesOfDeletedGroups(ctx); err != nil {
-		return err
-	}
 	asideLogs, err := k.asideLogs(j.question)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func (k *cleaner) checkStoppedCopies(q question, running uint64) error {
 	return err
 }
 
-// checkDeletedGroups names the state of a deleted group. Its log goes before that state, and must go before the scrub.
+// checkDeletedGroups names a state or a bare log of a deleted group. The node removes those logs, which must come before the scrub.
 func (k *cleaner) checkDeletedGroups(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
@@ -38,7 +38,20 @@ func (k *cleaner) checkDeletedGroups(ctx context.Context) error {
 	if folder != "" {
 		return fmt.Errorf("the copy in %s belongs to no group, and isn't removed or set aside yet", folder)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	bare, err := k.Former.BareLogs()
+	if err != nil {
+		return err
+	}
+	for shard, logs := range bare {
+		if k.Catalog.Current().Lacks(shard) {
+			name := datadir.ReplicaName(shard, logs[0].Replica)
+			return fmt.Errorf("raft/ has the log %s, which belongs to no group: if it stays, restart the node", name)
+		}
+	}
+	return nil
 }
 
 // findState returns the folder of a wanted copy that has a state, or "".
@@ -66,65 +79,29 @@ func (k *cleaner) findState(isWanted func(datadir.ReplicaID) bool) (string, erro
 // clearBareLogs deals with the group's logs that have no state, because neither a cut nor the status reaches them.
 // A recovery leaves one on its source, and the rebuilt group has all of that. Any other may have commits that the group lacks.
 func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
-	cat, logs := k.Catalog.Current(), k.Replicas.Logs()
+	cat := k.Catalog.Current()
 	g, _ := cat.Group(q.Group)
 	var source datadir.ReplicaID
 	if g.Origin != nil && g.Origin.NodeID == k.Self.ID {
 		source = datadir.ReplicaID{Shard: g.Origin.Shard, Replica: g.Origin.Replica}
 	}
+	bare, err := k.Former.BareLogs()
+	if err != nil {
+		return err
+	}
 	for _, shard := range k.shardsOf(q) {
-		replicas, err := logs.LogsOf(shard)
-		if err != nil {
-			return err
-		}
-		for _, id := range replicas {
-			r := datadir.ReplicaID{Shard: shard, Replica: id}
-			hasState, err := k.hasState(r)
-			if err != nil {
-				return err
+		for _, r := range bare[shard] {
+			wasSource := r == source || cat.WasSource(r.Shard, r.Replica)
+			if !wasSource || k.Replicas.IsSeed(cat, r) || k.Former.ListsLogOf(r) {
+				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(r.Shard, r.Replica))
 			}
-			wasSource := r == source || cat.WasSource(shard, id)
-			switch {
-			case hasState:
-			case wasSource && !k.Replicas.IsSeed(cat, r) && !k.Ledger.ListsLogOf(r):
-				if err := logs.RemoveData(ctx, shard, id); err != nil {
-					return fmt.Errorf("removing the log from before the group's recovery: %w", err)
-				}
-				k.Self.Log.Info("deleted the log that a recovery has left", "group", q.Group, "shard", shard, "replica", id)
-			default:
-				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(shard, id))
+			if err := k.Replicas.Logs().RemoveData(ctx, r.Shard, r.Replica); err != nil {
+				return fmt.Errorf("removing the log from before the group's recovery: %w", err)
 			}
+			k.Self.Log.Info("deleted the log that a recovery has left", "group", q.Group, "shard", r.Shard, "replica", r.Replica)
 		}
 	}
 	return nil
-}
-
-// clearSourcesOfDeletedGroups removes the logs that recoveries have left, if their groups are gone. No erasure of those can follow.
-func (k *cleaner) clearSourcesOfDeletedGroups(ctx context.Context) error {
-	logs := k.Replicas.Logs()
-	for _, r := range k.Catalog.Current().SourcesOfDeletedGroups() {
-		hasState, err := k.hasState(r)
-		if err != nil {
-			return err
-		}
-		if hasState || k.Ledger.ListsLogOf(r) || !logs.HasData(r.Shard, r.Replica) {
-			continue
-		}
-		if err := logs.RemoveData(ctx, r.Shard, r.Replica); err != nil {
-			return fmt.Errorf("removing the log from before a deleted group's recovery: %w", err)
-		}
-		k.Self.Log.Info("deleted the log that a recovery has left", "shard", r.Shard, "replica", r.Replica)
-	}
-	return nil
-}
-
-// hasState looks into the folder aside last, because the node may be moving the state there.
-func (k *cleaner) hasState(r datadir.ReplicaID) (bool, error) {
-	if k.Dir.Has(r.Shard, r.Replica) {
-		return true, nil
-	}
-	aside, err := k.Dir.Aside(r.Shard)
-	return slices.Contains(aside, r), err
 }
 
 // asideLogs returns the set-aside copies that still have their logs.

@@ -37,7 +37,7 @@ type Deps struct {
 	Replicas *replica.Set
 	Remote   Remote
 	Backups  Backups
-	Ledger   Ledger
+	Former   FormerCopies
 }
 
 // Remote is implemented by remote.Caller.
@@ -50,8 +50,9 @@ type Backups interface {
 	FilesOf(ctx context.Context, groups []string) (byPlace map[string][]backups.Backup, err error)
 }
 
-// Ledger is implemented by reconcile.Reconciler.
-type Ledger interface {
+// FormerCopies is implemented by reconcile.Reconciler.
+type FormerCopies interface {
+	BareLogs() (byShard map[uint64][]datadir.ReplicaID, err error)
 	ListsLogOf(r datadir.ReplicaID) bool
 }
 

@@ -79,7 +79,8 @@ type Replica struct {
 	Aside       bool
 	Quarantined bool
 	HasLog      bool
-	// Unwiped means that it had its place or any check files when the disk was listed, or that only its listed log is left.
+	// Unwiped means that it had its place or any check files when the disk was listed.
+	// It also means that only its log is left, if that is listed or its group was deleted.
 	Unwiped bool
 	// Diverged means that there is evidence against it.
 	Diverged bool
