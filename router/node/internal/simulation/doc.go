@@ -4,6 +4,7 @@
 // Clients write all the time (clients_test.go), while nodes crash and links are cut (faults_test.go).
 // In most lives, groups heal or balance by themselves (moves_test.go).
 // In half of the lives, groups also erase what they have deleted (erasures_test.go).
+// There, another group lives through each recovery or failover, and is then deleted (deleted_group_test.go).
 // An operator reads the status, and runs the real commands that it names (operator_test.go).
 //
 // After each episode, five promises must hold (history_test.go):
@@ -13,6 +14,7 @@
 //  3. What was lost can be salvaged, unless a disk was lost too.
 //  4. The cluster is healthy again, with all copies and no move left. Every life ends with a restore of its backup.
 //  5. Every erasure ends. No node then has the deleted value, unless the status names its set-aside data.
+//     Nor has it a value of a group that was deleted before the erasure began.
 //
 // A seed repeats the choices, but not the order in which goroutines run. So the log of a failed life is kept.
 // Its lines that begin with ## tell the story, and the others are the nodes' own.

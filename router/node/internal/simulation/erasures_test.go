@@ -42,12 +42,16 @@ type eraser struct {
 	choices dice
 	speed   int
 	secrets map[string]*secret // by group
+	// ofDeletedGroups has the secrets of groups that were deleted since the last erasure began between episodes.
+	ofDeletedGroups []string
 }
 
 // secret is a value that a group has had and deleted.
 type secret struct {
 	value string
 	mark  uint64 // of the latest erasure that began between episodes
+	// ofDeletedGroups has the secrets of other groups, which that erasure must remove too.
+	ofDeletedGroups []string
 }
 
 func newEraser(o *operator) *eraser {
@@ -71,6 +75,7 @@ func (e *eraser) beforeEpisode() {
 		var begun api.Erasure
 		e.until("an erasure begins", func() error { return e.show("group erase "+group, &begun) })
 		s.mark = begun.Revision
+		s.ofDeletedGroups, e.ofDeletedGroups = e.ofDeletedGroups, nil
 		e.until("the erasure waits only for the feed", func() error { return e.waitsOnlyForFeed(group) })
 		e.keepIDs(group, longRetention)
 		// A restore ends at a revision, and ticks have none. Without a later one, the ids would return for longRetention.
@@ -80,7 +85,7 @@ func (e *eraser) beforeEpisode() {
 	e.pause(lead)
 }
 
-// plant writes and deletes a group's secret. The search must find it, or it would prove nothing later.
+// plant writes and deletes a group's secret.
 func (e *eraser) plant(group string) *secret {
 	if e.secrets[group] == nil {
 		e.secrets[group] = &secret{value: fmt.Sprintf("%016x%016x", e.choices.Uint64(), e.choices.Uint64())}
@@ -88,15 +93,20 @@ func (e *eraser) plant(group string) *secret {
 	s := e.secrets[group]
 	e.execute(group, writeRow, s.value)
 	e.execute(group, "delete from writes where id = ?", s.value)
+	e.wantFound(group, s.value)
+	return s
+}
+
+// wantFound checks that the search finds a new secret. Otherwise it would prove nothing later.
+func (e *eraser) wantFound(group, value string) {
 	hasIt := func(m *machine) bool {
-		files, err := m.filesWith(s.value)
+		files, err := m.filesWith(value)
 		e.must(err)
 		return len(files) > 0
 	}
 	if !slices.ContainsFunc(e.machinesThatAre(inService), hasIt) {
 		e.must(fmt.Errorf("the search doesn't find the secret of %s before its erasure", group))
 	}
-	return s
 }
 
 // execute runs a statement that can be repeated.
@@ -236,8 +246,15 @@ func (e *eraser) checkGone(group string, status api.Erasure) {
 		if len(files) > 0 && !isNamed {
 			e.fail(fmt.Errorf("not erased: %s has the secret of %s in %v, and the status is %+v", m, group, files, status))
 		}
+		for _, value := range s.ofDeletedGroups {
+			files, err := m.filesWith(value)
+			e.must(err)
+			if len(files) > 0 {
+				e.fail(fmt.Errorf("not erased: %s has the secret of a deleted group in %v, and the status of %s is %+v", m, files, group, status))
+			}
+		}
 	}
-	e.tell("%s has erased its secret, up to revision %d", group, status.Revision)
+	e.tell("%s has erased its secret and those of %d deleted groups, up to revision %d", group, len(s.ofDeletedGroups), status.Revision)
 }
 
 // filesWith returns the files of the machine's logs and stores that have a value.

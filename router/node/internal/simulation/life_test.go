@@ -75,6 +75,7 @@ func live(t *testing.T, network *simkit.Network, seed uint64) {
 // play runs an episode and checks the promises. Its own dice keep its choices apart from the timing of earlier ones.
 func (l *life) play(e episode, d dice) {
 	l.history.beginEpisode()
+	deleteDoomedGroup := l.eraser.createDoomedGroup(e)
 	l.eraser.beforeEpisode()
 	l.tell("episode: %s", e.name)
 	l.dice = d
@@ -88,6 +89,7 @@ func (l *life) play(e episode, d dice) {
 	stopClients()
 	l.audit()
 	l.eraser.afterEpisode()
+	deleteDoomedGroup()
 }
 
 func (l *life) takeTurn()   { l.turn <- struct{}{} }

@@ -49,6 +49,11 @@ var plants = []struct {
 		Was: "err := k.Replicas.Logs().Scrub(ctx, k.shardsOf(j.question)...); err != nil",
 		Is:  `err := func() error { if planted == "scrub" { return nil }; return k.Replicas.Logs().Scrub(ctx, k.shardsOf(j.question)...) }(); err != nil`,
 	}, "not erased: "},
+	{planted.Bug{ // A node overlooks the log that a recovery has left, so that outlives its group.
+		Name: "bare", File: "router/node/reconcile/facts.go",
+		Was: "logs, err := rc.Replicas.Logs().AllLogs()",
+		Is:  `logs, err := rc.Replicas.Logs().AllLogs(); for shard := range logs { if planted == "bare" && rc.Catalog.Current().Lacks(shard) { delete(logs, shard) } }`,
+	}, "has the secret of a deleted group"},
 }
 
 func plantAll(t *testing.T) string {

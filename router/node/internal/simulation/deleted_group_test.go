@@ -1,0 +1,40 @@
+package simulation
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+
+	"lockstep/router/client"
+)
+
+// doomedGroup lives for one episode. Its data must go with the next erasure of another group.
+const doomedGroup = "doomed"
+
+// rebuildingEpisodes may give the doomed group another shard, and leave the former one's log behind.
+var rebuildingEpisodes = []string{"recovery", "outvoting", "switch", "failover"}
+
+// createDoomedGroup gives a secret to a new group. The returned function deletes that group.
+func (e *eraser) createDoomedGroup(during episode) (remove func()) {
+	if e.speed == 0 || !slices.Contains(rebuildingEpisodes, during.name) {
+		return func() {}
+	}
+	e.insist(fmt.Sprintf("group create %s --copies %d", doomedGroup, copiesPerGroup))
+	e.until("the doomed group has its schema", func() error {
+		return e.request(func(ctx context.Context, c *client.Client) error {
+			_, err := c.PutSchema(ctx, doomedGroup, []byte(schema), client.SchemaOptions{})
+			return err
+		})
+	})
+	value := rand.Text()
+	e.execute(doomedGroup, writeRow, value)
+	e.wantFound(doomedGroup, value)
+	e.heal()
+
+	return func() {
+		e.insist("group delete " + doomedGroup + " --yes")
+		e.heal()
+		e.ofDeletedGroups = append(e.ofDeletedGroups, value)
+	}
+}
