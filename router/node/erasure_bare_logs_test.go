@@ -28,10 +28,13 @@ func testAnErasureCleansTheFormerLogOfADeletedGroup(t *testing.T) {
 	n2.crash()
 	n1.rebuild("shop")
 	n2.start()
-	n1.must("DELETE", "/v1/groups/shop", "")
+	p.halt.Store(new(func(node, step string) bool { return node == "n1" && strings.HasPrefix(step, "remove the bare log") }))
+	n1.send("DELETE", "/v1/groups/shop?timeout=1s", "") // it may wait for that log
 	p.wantFound(p.values)
 
 	n1.beginErasure()
+	n1.wantErasureHeldUp("n1", "of a deleted group")
+	p.halt.Store(nil)
 	n1.erasureIs(api.ErasureDone)
 	if files := n1.filesWith(id); files != nil {
 		t.Errorf("the id is still in %q", files)
@@ -57,17 +60,23 @@ func testAnErasureSparesAListedLog(t *testing.T) {
 	p.halt.Store(new(func(node, step string) bool { return node == "n1" && step == "set aside 2-1" }))
 	n1.start()
 	n1.beginErasure()
-	e := n1.untilErasure("is done, or names n1's former log", func(e api.Erasure) bool {
-		namesLog := func(n api.NodeErasure) bool { return n.Node == "n1" && strings.Contains(n.Detail, "former copy 2-1") }
-		return e.Status == api.ErasureDone || slices.ContainsFunc(e.Nodes, namesLog)
-	})
-	if e.Status == api.ErasureDone {
-		t.Fatalf("the erasure has removed the listed log: %+v", e)
-	}
+	n1.wantErasureHeldUp("n1", "former copy 2-1 isn't set aside yet")
 	p.wantFound(p.values)
 
 	p.halt.Store(nil)
 	n1.erasureIs(api.ErasureDone)
+}
+
+// wantErasureHeldUp waits until a node gives a reason for not confirming.
+func (m *member) wantErasureHeldUp(node, reason string) {
+	m.t.Helper()
+	e := m.untilErasure("is done, or has the reason", func(e api.Erasure) bool {
+		hasReason := func(n api.NodeErasure) bool { return n.Node == node && strings.Contains(n.Detail, reason) }
+		return e.Status == api.ErasureDone || slices.ContainsFunc(e.Nodes, hasReason)
+	})
+	if e.Status == api.ErasureDone {
+		m.t.Fatalf("the erasure is done, although %s should say %q: %+v", node, reason, e)
+	}
 }
 
 // listAsLost makes a row the only lost data in a stopped node's ledger.

@@ -42,7 +42,7 @@ func (rc *Reconciler) newRound(view former.View, unwiped []datadir.ReplicaID) (*
 	return ro, nil
 }
 
-// unwipedOf adds the bare logs of a deleted group. It asks the catalog each time, because the round may catch up.
+// unwipedOf adds the bare logs of a deleted or forgotten group. It asks the catalog each time, because the round may catch up.
 func (ro *round) unwipedOf(shard uint64) []datadir.ReplicaID {
 	if len(ro.bareLogs[shard]) > 0 && ro.view.Catalog.Lacks(shard) {
 		return slices.Concat(ro.unwiped[shard], ro.bareLogs[shard])

@@ -133,6 +133,8 @@ func haltPoint(l former.Ledger, f former.Facts, step former.Step) string {
 		return "discard " + f.Discard
 	case f.Stage == former.Completing && step.Do == former.RemoveLog:
 		return "remove the log of " + nameOf(step.To)
+	case step.Do == former.RemoveLog && step.Rule == former.NoState:
+		return "remove the bare log " + nameOf(step.To)
 	case step.Do == former.AdoptLog, step.Do == former.SetAside && l.ListsAside(step.To):
 		return "set aside " + nameOf(step.To)
 	case step.Do == former.SetAside, step.Do == former.RemovePlace:

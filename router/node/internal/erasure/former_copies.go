@@ -48,7 +48,7 @@ func (k *cleaner) checkDeletedGroups(ctx context.Context) error {
 	for shard, logs := range bare {
 		if k.Catalog.Current().Lacks(shard) {
 			name := datadir.ReplicaName(shard, logs[0].Replica)
-			return fmt.Errorf("raft/ has the log %s, which belongs to no group: if it stays, restart the node", name)
+			return fmt.Errorf("raft/ has the log %s of a deleted group: if it stays, see the node's log or restart it", name)
 		}
 	}
 	return nil
@@ -91,9 +91,13 @@ func (k *cleaner) clearBareLogs(ctx context.Context, q question) error {
 	}
 	for _, shard := range k.shardsOf(q) {
 		for _, r := range bare[shard] {
+			name := datadir.ReplicaName(r.Shard, r.Replica)
 			wasSource := r == source || cat.WasSource(r.Shard, r.Replica)
-			if !wasSource || k.Replicas.IsSeed(cat, r) || k.Former.ListsLogOf(r) {
-				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", datadir.ReplicaName(r.Shard, r.Replica))
+			switch {
+			case k.Former.ListsLogOf(r):
+				return fmt.Errorf("the log of the former copy %s isn't set aside yet: if it stays, see the node's log", name)
+			case !wasSource || k.Replicas.IsSeed(cat, r):
+				return fmt.Errorf("raft/ has the log of the former copy %s: if it stays, replace the node", name)
 			}
 			if err := k.Replicas.Logs().RemoveData(ctx, r.Shard, r.Replica); err != nil {
 				return fmt.Errorf("removing the log from before the group's recovery: %w", err)

@@ -80,7 +80,7 @@ type Replica struct {
 	Quarantined bool
 	HasLog      bool
 	// Unwiped means that it had its place or any check files when the disk was listed.
-	// It also means that only its log is left, if that is listed or its group was deleted.
+	// It also means that only its log is left, if that is listed or its group was deleted or forgotten.
 	Unwiped bool
 	// Diverged means that there is evidence against it.
 	Diverged bool

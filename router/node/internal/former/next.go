@@ -48,7 +48,8 @@ import (
 //	another copy as its source                 gets no data, when a copy besides the source is
 //	                                           current, or at once if the group is to have none
 //
-// A deleted group's copy goes unread, unless it is listed (GroupDeleted). So do its bare logs (NoState).
+// A deleted group's copy goes unread, unless it is listed (GroupDeleted).
+// So do the bare logs of a deleted or forgotten group (NoState).
 // A log goes before its state: when that state has executed it (LogApplied), or when the state is quarantined and
 // a successor has got entries (LogOfGroup).
 // An outvoted state takes the rest of its log before it is quarantined. It stores the entries that it can't execute.

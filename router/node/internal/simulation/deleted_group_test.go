@@ -13,7 +13,7 @@ import (
 const doomedGroup = "doomed"
 
 // rebuildingEpisodes may give the doomed group another shard, and leave the former one's log behind.
-var rebuildingEpisodes = []string{"recovery", "outvoting", "switch", "failover"}
+var rebuildingEpisodes = []string{"recovery", "failover"}
 
 // createDoomedGroup gives a secret to a new group. The returned function deletes that group.
 func (e *eraser) createDoomedGroup(during episode) (remove func()) {

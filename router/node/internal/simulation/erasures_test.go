@@ -62,7 +62,11 @@ func newEraser(o *operator) *eraser {
 
 // beforeEpisode may begin erasures. They then wait only for the feed, and the episode's faults meet their last steps.
 func (e *eraser) beforeEpisode() {
-	if e.speed == 0 || e.choices.oneIn(3) {
+	if e.speed == 0 {
+		return
+	}
+	// The secret of a deleted group can't wait, because a later episode may destroy the disks that have it.
+	if e.choices.oneIn(3) && len(e.ofDeletedGroups) == 0 {
 		return
 	}
 	chosen := shuffled(e.choices, groups)[:1+e.choices.IntN(len(groups))]
@@ -270,11 +274,14 @@ func (m *machine) filesWith(value string) ([]string, error) {
 		return nil, err
 	}
 	files = append(files, inLogs...)
-	inStores, err := storescan.Search(nil, filepath.Join(folder, datadir.GroupsDir), []byte(value))
-	if errors.Is(err, fs.ErrNotExist) {
-		return files, nil
+	for _, states := range []string{datadir.GroupsDir, datadir.AsideDir} {
+		inStores, err := storescan.Search(nil, filepath.Join(folder, states), []byte(value))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		files = append(files, inStores...)
 	}
-	return append(files, inStores...), err
+	return files, nil
 }
 
 // takeStatesWith removes the received states from a copy of a data folder, and returns those that have a value.
