@@ -33,7 +33,7 @@ func testAnErasureCleansTheFormerLogOfADeletedGroup(t *testing.T) {
 	p.wantFound(p.values)
 
 	n1.beginErasure()
-	n1.wantErasureHeldUp("n1", "of a deleted group")
+	n1.wantErasureHeldUp("n1", "of a deleted or forgotten group")
 	p.halt.Store(nil)
 	n1.erasureIs(api.ErasureDone)
 	if files := n1.filesWith(id); files != nil {

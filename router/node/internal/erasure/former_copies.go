@@ -48,7 +48,7 @@ func (k *cleaner) checkDeletedGroups(ctx context.Context) error {
 	for shard, logs := range bare {
 		if k.Catalog.Current().Lacks(shard) {
 			name := datadir.ReplicaName(shard, logs[0].Replica)
-			return fmt.Errorf("raft/ has the log %s of a deleted group: if it stays, see the node's log or restart it", name)
+			return fmt.Errorf("raft/ has the log %s of a deleted or forgotten group: if it stays, see the node's log or restart it", name)
 		}
 	}
 	return nil
