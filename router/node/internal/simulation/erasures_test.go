@@ -274,6 +274,9 @@ func (m *machine) filesWith(value string) ([]string, error) {
 		return nil, err
 	}
 	files = append(files, inLogs...)
+	if err := removeTermFiles(folder); err != nil {
+		return nil, err
+	}
 	for _, states := range []string{datadir.GroupsDir, datadir.AsideDir} {
 		inStores, err := storescan.Search(nil, filepath.Join(folder, states), []byte(value))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -282,6 +285,15 @@ func (m *machine) filesWith(value string) ([]string, error) {
 		files = append(files, inStores...)
 	}
 	return files, nil
+}
+
+// removeTermFiles removes the notes of former copies from a copy of a data folder. They have only numbers, and storescan refuses them.
+func removeTermFiles(folder string) error {
+	notes, err := filepath.Glob(filepath.Join(folder, "*", "*", "last-term.json"))
+	for _, path := range notes {
+		err = errors.Join(err, os.Remove(path))
+	}
+	return err
 }
 
 // takeStatesWith removes the received states from a copy of a data folder, and returns those that have a value.

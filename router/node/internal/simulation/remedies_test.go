@@ -240,7 +240,9 @@ func (o *operator) salvage() error {
 
 func (o *operator) salvageCopy(c api.SetAside) error {
 	chosen := fmt.Sprintf("group salvage %s --id %s", c.Group, c.ID)
-	if slices.Contains(groups, c.Group) {
+	// A recovery also lists the log of a quarantined copy, whose state has its own entry. Promise 3 checks that one.
+	hasOnlyLog := c.Last == 0 && c.Incomplete != "" && c.Error == ""
+	if slices.Contains(groups, c.Group) && !hasOnlyLog {
 		o.forks++
 		fork := fmt.Sprint("lost-", o.forks)
 		if _, err := o.run(chosen + " --limit 1 --as " + fork); err != nil {
