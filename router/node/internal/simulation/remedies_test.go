@@ -232,6 +232,7 @@ func (o *operator) salvage() error {
 		case len(list.Copies) == 0:
 			return nil
 		}
+		o.diverged = append(o.diverged, filter(list.Copies, func(c api.SetAside) bool { return c.Cause == api.ByDivergence })...)
 		if err := o.salvageCopy(list.Copies[0]); err != nil {
 			return err
 		}
@@ -240,9 +241,7 @@ func (o *operator) salvage() error {
 
 func (o *operator) salvageCopy(c api.SetAside) error {
 	chosen := fmt.Sprintf("group salvage %s --id %s", c.Group, c.ID)
-	// A recovery also lists the log of a quarantined copy, whose state has its own entry. Promise 3 checks that one.
-	hasOnlyLog := c.Last == 0 && c.Incomplete != "" && c.Error == ""
-	if slices.Contains(groups, c.Group) && !hasOnlyLog {
+	if slices.Contains(groups, c.Group) && !o.isLogOfDivergedCopy(c) {
 		o.forks++
 		fork := fmt.Sprint("lost-", o.forks)
 		if _, err := o.run(chosen + " --limit 1 --as " + fork); err != nil {
@@ -260,4 +259,12 @@ func (o *operator) salvageCopy(c api.SetAside) error {
 	}
 	_, err := o.run(chosen + " --discard --yes")
 	return err
+}
+
+// isLogOfDivergedCopy reports whether an entry has no rows, because its state was quarantined before a recovery.
+// That state has its own entry, whose id adds the replica to the shard.
+func (o *operator) isLogOfDivergedCopy(c api.SetAside) bool {
+	hasOnlyLog := c.Last == 0 && c.Incomplete != "" && c.Error == ""
+	isItsState := func(d api.SetAside) bool { return d.Node == c.Node && strings.HasPrefix(d.ID, c.ID+"-") }
+	return hasOnlyLog && slices.ContainsFunc(o.diverged, isItsState)
 }
