@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"errors"
 	"testing"
 
 	"lockstep/router/node/catalog"
@@ -51,6 +52,55 @@ func TestABareLogGoesWithItsGroup(t *testing.T) {
 			}
 			if kept := rc.Replicas.Logs().HasData(log.Shard, log.Replica); kept != tt.kept {
 				t.Errorf("the log is kept: %t, want %t", kept, tt.kept)
+			}
+		})
+	}
+}
+
+// differing is a set that has evidence against all of its replicas.
+type differing struct{ noSeeds }
+
+func (differing) Diverged(datadir.ReplicaID) bool { return true }
+
+// A recovery lists the log of a copy that awaits its replacement, unless its state has taken that log.
+func TestARecoveryListsNoLogThatAQuarantinedStateHas(t *testing.T) {
+	r := datadir.ReplicaID{Shard: 7, Replica: 2}
+	for _, tt := range []struct {
+		name string
+		// moved means that the state is in quarantine. noted means that the evidence says that it was moved there.
+		outvoted, moved, noted bool
+		kept                   bool
+	}{
+		{name: "outvoted", outvoted: true, moved: true, noted: true},
+		{name: "crashed just after the move", outvoted: true, moved: true},
+		{name: "discarded since", outvoted: true, noted: true},
+		{name: "its state has vanished", outvoted: true, kept: true},
+		{name: "it differed, and executed no further", moved: true, noted: true, kept: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			rc := withLogs(t, newReconciler(t, openDir(t), &staleCatalog{local: rebuiltFrom(), latest: rebuiltFrom()}))
+			rc.Replicas = differing{noSeeds{rc.Replicas}}
+			e := &datadir.Evidence{Group: "bank", Shard: r.Shard, Replica: r.Replica, Outvoted: tt.outvoted}
+			if tt.noted {
+				e.Data = rc.Dir.QuarantineDir(r)
+			}
+			if err := errors.Join(rc.Dir.SaveEvidence(e), rc.Replicas.Logs().Begin(r.Shard, r.Replica, 5, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if tt.moved {
+				putState(t, rc.Dir, "checks", "7-2.data")
+			}
+			rc.stored.Store(&former.Ledger{Copies: []former.Copy{{State: former.Lost, Cause: former.Abandoned, Group: "bank", Of: r}}})
+
+			if err := rc.wipeRemoved(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			hasLog, isAside := rc.Replicas.Logs().HasData(r.Shard, r.Replica), exists(rc.asideDir(r))
+			if hasLog != tt.kept || isAside != tt.kept {
+				t.Errorf("the log is kept: %t, and set aside: %t, want %t", hasLog, isAside, tt.kept)
+			}
+			if has := exists(rc.Dir.QuarantineDir(r)); has != tt.moved {
+				t.Errorf("the quarantined state exists: %t, want %t", has, tt.moved)
 			}
 		})
 	}

@@ -156,9 +156,22 @@ func (rc *Reconciler) lookAt(ro *round, id datadir.ReplicaID) former.Replica {
 		HasLog:      rc.Replicas.Logs().HasData(id.Shard, id.Replica), // after the folders, because salvage deletes the log first
 		Unwiped:     slices.Contains(ro.unwipedOf(id.Shard), id),
 		Diverged:    rc.Replicas.Diverged(id),
+		LogTaken:    rc.hasTakenItsLog(id),
 		Seed:        ro.view.Catalog != nil && rc.Replicas.IsSeed(ro.view.Catalog, id),
 		Progress:    ro.progress[id],
 	}
+}
+
+// hasTakenItsLog reports whether a replica was outvoted and then quarantined. Its state may have been discarded since.
+func (rc *Reconciler) hasTakenItsLog(r datadir.ReplicaID) bool {
+	if !rc.Replicas.Diverged(r) {
+		return false
+	}
+	e, err := rc.evidenceAgainst(r)
+	if err != nil || !e.Outvoted {
+		return false // in doubt, the log stays
+	}
+	return e.Data != "" || folderAt(rc.Dir.QuarantineDir(r)) == former.Filled // a crash may come before Data is written
 }
 
 // successorIn returns the replica of a shard that runs here and has got entries, or 0.

@@ -84,6 +84,8 @@ type Replica struct {
 	Unwiped bool
 	// Diverged means that there is evidence against it.
 	Diverged bool
+	// LogTaken means that it was outvoted, and that its state has taken the rest of its log into quarantine.
+	LogTaken bool
 	// Seed means that a rebuilt group is about to start from its state.
 	Seed bool
 

@@ -206,6 +206,8 @@ func clearListed(l Ledger, r Replica) Step {
 	switch {
 	case r.Place == Filled:
 		return r.step(SetAside)
+	case bareLog && r.LogTaken:
+		return r.remove(RemoveLog, LogApplied) // the quarantined state has an entry of its own
 	case bareLog && l.ListsLogOf(r.ID):
 		return r.step(AdoptLog)
 	case bareLog:

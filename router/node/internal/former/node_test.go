@@ -197,7 +197,7 @@ func (d *files) change(do Action) {
 		d.state = d.onDisk()
 	case Quarantine:
 		d.state = d.onDisk()
-		d.Place, d.Quarantined = Missing, true
+		d.Place, d.Quarantined, d.LogTaken = Missing, true, true
 	case SetAside, AdoptLog:
 		d.Place, d.Aside = Missing, true
 	case RemoveLog:

@@ -70,3 +70,30 @@ func explore(before *world, length int, mayCrash bool) (sequences int) {
 	}
 	return sequences
 }
+
+// The deletion of a group is an operator's word only for data that isn't listed. The manual says which absent nodes that hits.
+func TestWhatANodeKeepsAfterItMissedADeletion(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		before func(*world)
+		kept   bool
+	}{
+		{"it saw the recovery", func(w *world) { w.rebuild(); w.work(unlimited) }, true},
+		{"it missed the recovery", func(w *world) { w.rebuild() }, false},
+		{"it missed a failover", func(w *world) { w.failOver(false) }, true},
+		{"it missed the catalog's recovery too", func(w *world) { w.rebuild(); w.latest.Incarnation++ }, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld(t)
+			r := w.assigned()
+			w.commit()
+			tt.before(w.loseEntry())
+			w.deleteGroup()
+			w.work(unlimited)
+			w.checkSettled()
+			if kept := w.filesOf(r).onDisk() != 0; kept != tt.kept {
+				t.Errorf("the lost entry is kept: %t, want %t", kept, tt.kept)
+			}
+		})
+	}
+}

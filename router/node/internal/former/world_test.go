@@ -215,6 +215,8 @@ func (w *world) checkSettled() {
 		case d.ID == w.assigned():
 		case d.Place != Missing || d.HasLog:
 			w.fail("%v is still in its place", d.ID)
+		case d.Aside && d.LogTaken:
+			w.fail("%v is listed again, although its state has all of its log", d.ID)
 		case d.onDisk()&^w.group.entries != 0 && !w.isListed(d.ID):
 			w.fail("%v has more than its group, and isn't listed", d.ID)
 		}

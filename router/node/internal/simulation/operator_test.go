@@ -38,8 +38,6 @@ type operator struct {
 	whims      dice // for choices whose number depends on timing
 	successors map[*machine]*machine
 	forks      int
-	// diverged has the copies that salvage has ever listed because they differed.
-	diverged []api.SetAside
 }
 
 func newOperator(l *life) *operator {

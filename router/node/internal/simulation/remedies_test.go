@@ -232,7 +232,6 @@ func (o *operator) salvage() error {
 		case len(list.Copies) == 0:
 			return nil
 		}
-		o.diverged = append(o.diverged, filter(list.Copies, func(c api.SetAside) bool { return c.Cause == api.ByDivergence })...)
 		if err := o.salvageCopy(list.Copies[0]); err != nil {
 			return err
 		}
@@ -241,7 +240,7 @@ func (o *operator) salvage() error {
 
 func (o *operator) salvageCopy(c api.SetAside) error {
 	chosen := fmt.Sprintf("group salvage %s --id %s", c.Group, c.ID)
-	if slices.Contains(groups, c.Group) && !o.isLogOfDivergedCopy(c) {
+	if slices.Contains(groups, c.Group) {
 		o.forks++
 		fork := fmt.Sprint("lost-", o.forks)
 		if _, err := o.run(chosen + " --limit 1 --as " + fork); err != nil {
@@ -259,12 +258,4 @@ func (o *operator) salvageCopy(c api.SetAside) error {
 	}
 	_, err := o.run(chosen + " --discard --yes")
 	return err
-}
-
-// isLogOfDivergedCopy reports whether an entry has no rows, because its state was quarantined before a recovery.
-// That state has its own entry, whose id adds the replica to the shard.
-func (o *operator) isLogOfDivergedCopy(c api.SetAside) bool {
-	hasOnlyLog := c.Last == 0 && c.Incomplete != "" && c.Error == ""
-	isItsState := func(d api.SetAside) bool { return d.Node == c.Node && strings.HasPrefix(d.ID, c.ID+"-") }
-	return hasOnlyLog && slices.ContainsFunc(o.diverged, isItsState)
 }
