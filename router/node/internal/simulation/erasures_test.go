@@ -277,8 +277,12 @@ func (m *machine) filesWith(value string) ([]string, error) {
 	if err := removeTermFiles(folder); err != nil {
 		return nil, err
 	}
-	for _, states := range []string{datadir.GroupsDir, datadir.AsideDir} {
-		inStores, err := storescan.Search(nil, filepath.Join(folder, states), []byte(value))
+	quarantined, err := filepath.Glob(filepath.Join(folder, "checks", "*.data"))
+	if err != nil {
+		return nil, err
+	}
+	for _, states := range append(quarantined, filepath.Join(folder, datadir.GroupsDir), filepath.Join(folder, datadir.AsideDir)) {
+		inStores, err := storescan.Search(nil, states, []byte(value))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
