@@ -162,7 +162,8 @@ func (rc *Reconciler) lookAt(ro *round, id datadir.ReplicaID) former.Replica {
 	}
 }
 
-// hasTakenItsLog reports whether a replica was outvoted and then quarantined. Its state may have been discarded since.
+// hasTakenItsLog reports whether a replica's state has got all of its log. An outvoted state is quarantined only after that.
+// An operator may have discarded the state since.
 func (rc *Reconciler) hasTakenItsLog(r datadir.ReplicaID) bool {
 	if !rc.Replicas.Diverged(r) {
 		return false

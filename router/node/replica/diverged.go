@@ -257,15 +257,37 @@ func (rs *Set) replaceOne(ctx context.Context, r *rebuild) (done bool, err error
 // may have been acknowledged and exists nowhere else.
 func (rs *Set) setAside(ctx context.Context, e *datadir.Evidence) error {
 	if e.Outvoted && rs.Dir.Has(e.Shard, e.Replica) {
-		part, err := rs.OpenOffline(ctx, e.Group, filepath.Join(rs.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(e.Shard, e.Replica)), nil)
-		if err == nil {
-			err = errors.Join(rs.ApplyTail(ctx, part, datadir.ReplicaID{Shard: e.Shard, Replica: e.Replica}), part.Flush(), part.Close())
-		}
-		if err != nil && !errors.Is(err, txlog.ErrCompacted) { // then a snapshot has replaced the log
+		if err := rs.completeOutvoted(ctx, e); err != nil {
 			return fmt.Errorf("complete the outvoted copy: %w", err)
 		}
 	}
 	return rs.Dir.Quarantine(e)
+}
+
+// completeOutvoted lets a stopped state take the rest of its log. Each attempt keeps its progress.
+func (rs *Set) completeOutvoted(ctx context.Context, e *datadir.Evidence) (err error) {
+	dir := filepath.Join(rs.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(e.Shard, e.Replica))
+	part, err := rs.OpenOffline(ctx, e.Group, dir, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, part.Close()) }()
+	err = rs.ApplyTail(ctx, part, datadir.ReplicaID{Shard: e.Shard, Replica: e.Replica})
+	if errors.Is(err, txlog.ErrCompacted) {
+		err = nil // a snapshot has replaced the log
+	}
+	if err := errors.Join(err, part.Flush()); err != nil {
+		return err
+	}
+	// A state skips all entries after a verdict against it. The next attempt begins behind that verdict.
+	v, err := part.View()
+	if err == nil {
+		v.Close()
+	}
+	if errors.Is(err, partition.ErrDiverged) {
+		return err
+	}
+	return nil // a state that can't be read has taken its log anyway
 }
 
 // ClearReplaced cleans up after replaced replicas. It moves data aside that a crash left in place.

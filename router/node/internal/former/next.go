@@ -53,6 +53,7 @@ import (
 // A log goes before its state: when that state has executed it (LogApplied), or when the state is quarantined and
 // a successor has got entries (LogOfGroup).
 // An outvoted state takes the rest of its log before it is quarantined. It stores the entries that it can't execute.
+// So that log also goes if the group is rebuilt before a successor has entries (LogApplied).
 //
 // # What is decided elsewhere
 //
@@ -67,7 +68,8 @@ import (
 //  3. Unknown commits: a Doubted copy is judged by what it knew to be committed, because any log may end in entries that
 //     never were. It may not have learned of its last commits. Package outvote says how long that lasts.
 //  4. Early formats: before format 8, a primary's silence counts as agreement, because an earlier release never answers.
-//  5. Bare logs: a log whose state is gone is deleted unread, unless it is that of a listed copy.
+//  5. Bare logs: a log whose state is gone is deleted unread, unless it is that of a listed copy whose state
+//     hasn't taken it.
 //  6. Later losses: a group's word holds when it is given. If the group loses entries later, the copy may be gone.
 
 // Rule is a reason to delete something. Every step that removes data names one.
@@ -80,7 +82,7 @@ const (
 	Confirmed    Rule = "its group has all that it had committed"
 	Superseded   Rule = "its group had confirmed it, and its successor is current"
 	FailedOver   Rule = "the failover has kept all of it"
-	LogApplied   Rule = "its state is kept, and has what the log had committed"
+	LogApplied   Rule = "its state has taken what the log had committed"
 	LogOfGroup   Rule = "its state was quarantined, and the rest of its log is the group's"
 	NoState      Rule = "its state has moved, or it had none"
 )
@@ -200,7 +202,8 @@ func clearDeleted(l Ledger, f Facts, r Replica) Step {
 	return r.remove(RemoveAside, GroupDeleted)
 }
 
-// clearListed sets a listed replica aside. It keeps its log, which may have transactions that exist nowhere else.
+// clearListed sets a listed replica aside. It keeps a log that no state has taken, because that may have
+// transactions that exist nowhere else.
 func clearListed(l Ledger, r Replica) Step {
 	bareLog := r.HasLog && !r.Aside
 	switch {

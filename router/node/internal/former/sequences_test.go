@@ -71,7 +71,7 @@ func explore(before *world, length int, mayCrash bool) (sequences int) {
 	return sequences
 }
 
-// The deletion of a group is an operator's word only for data that isn't listed. The manual says which absent nodes that hits.
+// The deletion of a group is an operator's word only for data that isn't listed. The manual says which absent nodes wipe their copy.
 func TestWhatANodeKeepsAfterItMissedADeletion(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
