@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -212,6 +213,20 @@ func (p *Partition) Apply(entries []entry.Raw) error {
 		}
 	}
 	return nil
+}
+
+// ApplyStored executes an entry from the log of a stopped replica. The caller may reuse the entry's bytes.
+// It returns ErrDiverged after a verdict against the state, because Apply skips all further entries without an error.
+// A state that is flushed and opened again continues behind that verdict.
+func (p *Partition) ApplyStored(e entry.Raw) error {
+	if len(e.Cmd) == 0 {
+		return nil
+	}
+	err := p.Apply([]entry.Raw{{Index: e.Index, Cmd: slices.Clone(e.Cmd)}})
+	if err == nil && p.diverged.Load() {
+		return ErrDiverged
+	}
+	return err
 }
 
 // apply executes one entry. It returns the replies to this entry and earlier ones, or

@@ -18,7 +18,7 @@ import (
 
 var errNotShared = errors.New("the group has gone on with another history, or that can no longer be told")
 
-// recordDoubt records what a replica that has left its group has committed. One that can't be read is kept.
+// recordDoubt records what a replica that has left its group has committed. One that can't be read or differs is kept.
 func (rc *Reconciler) recordDoubt(ctx context.Context, group string, r datadir.ReplicaID) error {
 	committed, err := rc.committedTimeline(ctx, r)
 	if ended := cmp.Or(ctx.Err(), rc.Self.Ctx.Err()); ended != nil {
@@ -45,10 +45,10 @@ func (rc *Reconciler) committedTimeline(ctx context.Context, r datadir.ReplicaID
 	committed, err := logs.LastCommitted(r.Shard, r.Replica)
 	if err == nil {
 		err = logs.ReadTail(ctx, r.Shard, r.Replica, part.Position().Index, func(e entry.Raw) error {
-			if e.Index > committed.Index || len(e.Cmd) == 0 {
+			if e.Index > committed.Index {
 				return nil
 			}
-			return part.Apply([]entry.Raw{{Index: e.Index, Cmd: slices.Clone(e.Cmd)}})
+			return part.ApplyStored(e)
 		})
 	}
 	if errors.Is(err, txlog.ErrCompacted) { // a snapshot has replaced the log

@@ -141,12 +141,13 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group, home hom
 		return 0, missingSource(dir)
 	}
 	if at.Incarnation < g.Incarnation {
-		if err := rc.Replicas.ApplyTail(ctx, part, datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica}); err != nil {
+		err := rc.Replicas.ApplyTail(ctx, part, datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica})
+		if differs.Load() { // without a flush, so that the next round meets the verdict again
+			return 0, fmt.Errorf("the source copy of group %s: %w", g.Name, partition.ErrDiverged)
+		}
+		if err != nil {
 			// Keep the progress: a long tail takes several rounds.
 			return 0, errors.Join(err, part.Flush())
-		}
-		if differs.Load() { // a diverged state skips all further entries
-			return 0, fmt.Errorf("the source copy of group %s: %w", g.Name, partition.ErrDiverged)
 		}
 		last, _, err := rc.Replicas.Logs().LogEnd(old.Shard, old.Replica)
 		if err != nil {

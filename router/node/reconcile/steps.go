@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"lockstep/engine/partition"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/internal/former"
 	"lockstep/router/node/timing"
@@ -165,6 +166,9 @@ func (rc *Reconciler) applyUncommitted(ctx context.Context, r datadir.ReplicaID)
 	err := rc.takeOverLog(ctx, r, rc.placeDir(r))
 	if ctx.Err() != nil {
 		return ctx.Err() // progress is kept: a long tail takes several rounds
+	}
+	if errors.Is(err, partition.ErrDiverged) {
+		return err // the next round continues behind the verdict
 	}
 	if err != nil {
 		rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", nameOf(r), "error", err)

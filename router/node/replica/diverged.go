@@ -276,18 +276,7 @@ func (rs *Set) completeOutvoted(ctx context.Context, e *datadir.Evidence) (err e
 	if errors.Is(err, txlog.ErrCompacted) {
 		err = nil // a snapshot has replaced the log
 	}
-	if err := errors.Join(err, part.Flush()); err != nil {
-		return err
-	}
-	// A state skips all entries after a verdict against it. The next attempt begins behind that verdict.
-	v, err := part.View()
-	if err == nil {
-		v.Close()
-	}
-	if errors.Is(err, partition.ErrDiverged) {
-		return err
-	}
-	return nil // a state that can't be read has taken its log anyway
+	return errors.Join(err, part.Flush())
 }
 
 // ClearReplaced cleans up after replaced replicas. It moves data aside that a crash left in place.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"lockstep/engine"
-	"lockstep/engine/entry"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/store"
@@ -201,12 +200,7 @@ func (rs *Set) traceOf(group string) func(*program.Trace) {
 
 // ApplyTail applies the entries of a replica's log that its state lacks.
 func (rs *Set) ApplyTail(ctx context.Context, part *partition.Partition, r datadir.ReplicaID) error {
-	return rs.Logs().ReadTail(ctx, r.Shard, r.Replica, part.Position().Index, func(e entry.Raw) error {
-		if len(e.Cmd) == 0 {
-			return nil
-		}
-		return part.Apply([]entry.Raw{{Index: e.Index, Cmd: slices.Clone(e.Cmd)}})
-	})
+	return rs.Logs().ReadTail(ctx, r.Shard, r.Replica, part.Position().Index, part.ApplyStored)
 }
 
 // IsSeed reports whether a recovered group will start from this state, which has not been moved

@@ -8,11 +8,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 
 	"lockstep/engine"
-	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/partition"
 	"lockstep/engine/store"
@@ -138,12 +136,7 @@ func (s *scratch) applyTail(ctx context.Context, c folderCopy, part *partition.P
 	if s.logs == nil || !s.logs.HasData(c.Shard, c.Replica) {
 		return nil
 	}
-	err := s.logs.ReadTail(ctx, c.Shard, c.Replica, part.Position().Index, func(e entry.Raw) error {
-		if len(e.Cmd) == 0 {
-			return nil
-		}
-		return part.Apply([]entry.Raw{{Index: e.Index, Cmd: slices.Clone(e.Cmd)}})
-	})
+	err := s.logs.ReadTail(ctx, c.Shard, c.Replica, part.Position().Index, part.ApplyStored)
 	err = errors.Join(err, part.Flush())
 	// A state that has halted takes further entries without executing them.
 	if f := part.Fault(); f != nil {

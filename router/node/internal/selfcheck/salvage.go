@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"lockstep/engine"
@@ -186,9 +185,7 @@ func (c *Checker) complete(ctx context.Context, old *txlog.Host, group string, r
 	}
 	var failed error
 	if err := old.ReadTail(ctx, r.Shard, r.Replica, part.Position().Index, func(e entry.Raw) error {
-		if len(e.Cmd) > 0 {
-			failed = part.Apply([]entry.Raw{{Index: e.Index, Cmd: slices.Clone(e.Cmd)}})
-		}
+		failed = part.ApplyStored(e)
 		return failed
 	}); err != nil {
 		log.Warn("the rest of the log can't be applied", "error", err)
