@@ -100,6 +100,7 @@ type Partition struct {
 	diverged           atomic.Bool
 	damaged            atomic.Bool   // see Config.Unverified
 	condemned          chan struct{} // closed when Diverged has returned
+	tolerated          func(Finding) // see TolerateVerdicts
 	published          atomic.Pointer[published]
 	waiters            waiters
 	watches            watches
@@ -217,7 +218,7 @@ func (p *Partition) Apply(entries []entry.Raw) error {
 
 // ApplyStored executes an entry from the log of a stopped replica. The caller may reuse the entry's bytes.
 // It returns ErrDiverged after a verdict against the state, because Apply skips all further entries without an error.
-// A state that is flushed and opened again continues behind that verdict.
+// A state that is flushed and opened again continues after that verdict.
 func (p *Partition) ApplyStored(e entry.Raw) error {
 	if len(e.Cmd) == 0 {
 		return nil

@@ -178,6 +178,10 @@ func (p *Partition) compared(at Compared) {
 // diverge stops serving immediately and reports the finding. Nothing more is applied,
 // because the state of a wrong replica can only get worse.
 func (p *Partition) diverge(f Finding) {
+	if p.tolerated != nil {
+		p.tolerated(f)
+		return
+	}
 	if !p.diverged.CompareAndSwap(false, true) {
 		return
 	}
@@ -188,6 +192,10 @@ func (p *Partition) diverge(f Finding) {
 	}
 	close(p.condemned)
 }
+
+// TolerateVerdicts lets a salvaged state take all of its log, and be read, despite verdicts against it.
+// It must be called before any entry is applied. note hears of each such verdict, possibly from another goroutine.
+func (p *Partition) TolerateVerdicts(note func(Finding)) { p.tolerated = note }
 
 // Reject makes the replica diverge because of a comparison that has no verdict in the log.
 func (p *Partition) Reject(f Finding) { p.diverge(f) }

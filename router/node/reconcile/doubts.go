@@ -18,7 +18,8 @@ import (
 
 var errNotShared = errors.New("the group has gone on with another history, or that can no longer be told")
 
-// recordDoubt records what a replica that has left its group has committed. One that can't be read or differs is kept.
+// recordDoubt records what a replica that has left its group has committed. One that can't be read is kept.
+// So is one that meets a verdict against it.
 func (rc *Reconciler) recordDoubt(ctx context.Context, group string, r datadir.ReplicaID) error {
 	committed, err := rc.committedTimeline(ctx, r)
 	if ended := cmp.Or(ctx.Err(), rc.Self.Ctx.Err()); ended != nil {

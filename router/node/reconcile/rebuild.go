@@ -142,7 +142,8 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group, home hom
 	}
 	if at.Incarnation < g.Incarnation {
 		err := rc.Replicas.ApplyTail(ctx, part, datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica})
-		if differs.Load() { // without a flush, so that the next round meets the verdict again
+		if differs.Load() || errors.Is(err, partition.ErrDiverged) {
+			// The state isn't flushed, so that the next round meets the verdict again.
 			return 0, fmt.Errorf("the source copy of group %s: %w", g.Name, partition.ErrDiverged)
 		}
 		if err != nil {

@@ -160,7 +160,8 @@ func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir st
 		if err := part.Flush(); err != nil {
 			return err // it failed while it opened, so nothing would end a failed Apply
 		}
-		if err := cmp.Or(rc.Replicas.ApplyTail(ctx, part, r), part.Flush()); err != nil {
+		tailErr := rc.Replicas.ApplyTail(ctx, part, r)
+		if err := cmp.Or(part.Flush(), tailErr); err != nil { // a compacted log must not hide a failed flush
 			return err
 		}
 	}

@@ -83,7 +83,8 @@ func (rc *Reconciler) take(ctx context.Context, ro *round, f *former.Facts, step
 		g, _ := f.Group()
 		return rc.recordDoubt(ctx, g.Name, step.To)
 	case former.ApplyUncommitted:
-		return rc.applyUncommitted(ctx, step.To)
+		g, _ := f.Group()
+		return rc.applyUncommitted(ctx, g.Name, step.To)
 	case former.Quarantine:
 		return rc.quarantine(ctx, step.To)
 	case former.SetAside:
@@ -162,13 +163,13 @@ func (rc *Reconciler) catchUp(ctx context.Context, ro *round) error {
 	return nil
 }
 
-func (rc *Reconciler) applyUncommitted(ctx context.Context, r datadir.ReplicaID) error {
+func (rc *Reconciler) applyUncommitted(ctx context.Context, group string, r datadir.ReplicaID) error {
 	err := rc.takeOverLog(ctx, r, rc.placeDir(r))
 	if ctx.Err() != nil {
 		return ctx.Err() // progress is kept: a long tail takes several rounds
 	}
 	if errors.Is(err, partition.ErrDiverged) {
-		return err // the next round continues behind the verdict
+		return rc.keep(former.Unconfirmed(group, r, 0), err) // so it keeps its log, and is no source for a recovery
 	}
 	if err != nil {
 		rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", nameOf(r), "error", err)

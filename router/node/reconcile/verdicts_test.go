@@ -27,28 +27,27 @@ func withVerdict(t *testing.T) (rc *Reconciler, r datadir.ReplicaID, last uint64
 	return rc, r, last
 }
 
-// The group would confirm only the part before the verdict, and the node would then delete all of the copy.
+// An unlisted copy loses its log next, and all its data when the group has confirmed the part before the verdict.
 func TestACopyWithAVerdictInItsLogIsListed(t *testing.T) {
-	rc, r, _ := withVerdict(t)
-	if err := rc.recordDoubt(t.Context(), "bank", r); err != nil {
-		t.Fatal(err)
-	}
-	if !rc.ledger().ListsAside(r) {
-		t.Errorf("the copy isn't listed: %+v", rc.ledger().Copies)
-	}
-}
-
-// The log is deleted as soon as the step has succeeded.
-func TestTheEndOfALogIsTakenDespiteAVerdict(t *testing.T) {
-	rc, r, last := withVerdict(t)
-	if err := rc.applyUncommitted(t.Context(), r); !errors.Is(err, partition.ErrDiverged) {
-		t.Errorf("the first attempt: got %v, want that it ends at the verdict", err)
-	}
-	if err := rc.applyUncommitted(t.Context(), r); err != nil {
-		t.Fatal(err)
-	}
-	if found, err := rc.inspect("bank", rc.placeDir(r), r); err != nil || found.Applied != last {
-		t.Errorf("got %+v and %v, want a state with entry %d", found, err, last)
+	for name, step := range map[string]func(*Reconciler, context.Context, string, datadir.ReplicaID) error{
+		"among the committed entries": (*Reconciler).recordDoubt,
+		"at the end of the log":       (*Reconciler).applyUncommitted,
+	} {
+		t.Run(name, func(t *testing.T) {
+			rc, r, last := withVerdict(t)
+			if err := step(rc, t.Context(), "bank", r); err != nil {
+				t.Fatal(err)
+			}
+			if l := rc.ledger(); !l.ListsAside(r) || !l.ListsAsDifferent(r) {
+				t.Errorf("the copy isn't listed as different: %+v", l.Copies)
+			}
+			if found, err := rc.inspect("bank", rc.placeDir(r), r); err != nil || found.Applied != last-1 {
+				t.Errorf("got %+v and %v, want a state that ends at the verdict", found, err)
+			}
+			if err := rc.applyTail(t.Context(), r, rc.placeDir(r)); err != nil {
+				t.Errorf("salvage can't complete the copy: %v", err)
+			}
+		})
 	}
 }
 

@@ -29,8 +29,9 @@ import (
 //	a forgotten copy            Forgotten  the catalog went back in time      never
 //	a copy that differed or     Diverged   its evidence is written            never, but see exceptions 1 and 2
 //	was outvoted while it ran
-//	a copy that has left, or    Outvoted   it can't be read, or the           never
-//	that a snapshot replaced               primary's timeline contradicts
+//	a copy that has left, or    Outvoted   it can't be read, or its log has   never
+//	that a snapshot replaced               a verdict against it, or the
+//	                                       primary's timeline contradicts
 //	                                       its own or is too short to tell
 //
 // # Data that isn't listed
@@ -53,7 +54,7 @@ import (
 // A log goes before its state: when that state has executed it (LogApplied), or when the state is quarantined and
 // a successor has got entries (LogOfGroup).
 // An outvoted state takes the rest of its log before it is quarantined. It stores the entries that it can't execute.
-// So that log also goes if the group is rebuilt before a successor has entries (LogApplied).
+// That log therefore also goes if the group is rebuilt before a successor has entries (LogApplied).
 //
 // # What is decided elsewhere
 //

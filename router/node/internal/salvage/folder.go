@@ -114,7 +114,7 @@ func (f *Folder) Salvage(ctx context.Context, spec api.SalvageSpec, out io.Write
 		if found.incomplete != "" {
 			addNote(&page, "this copy lacks the end of its log, so later transactions may be missing: %s", found.incomplete)
 		}
-		if c.quarantined {
+		if c.quarantined || found.differed {
 			addNote(&page, differedNote)
 		}
 		if spec.After > found.last {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"lockstep/engine"
 	"lockstep/engine/lang"
@@ -84,6 +85,8 @@ func (s *scratch) read(ctx context.Context, c folderCopy, work func(*partition.P
 	}
 	defer func() { err = errors.Join(err, part.Close()) }()
 	var found condition
+	var differed atomic.Bool
+	part.TolerateVerdicts(func(partition.Finding) { differed.Store(true) })
 	if !c.quarantined {
 		tailFault := s.applyTail(ctx, c, part)
 		if fault := errors.Join(s.logFault, tailFault); fault != nil {
@@ -93,6 +96,7 @@ func (s *scratch) read(ctx context.Context, c folderCopy, work func(*partition.P
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	found.differed = differed.Load()
 	found.last = part.Position().Revision
 	return work(part, found)
 }

@@ -183,6 +183,9 @@ func (c *Checker) complete(ctx context.Context, old *txlog.Host, group string, r
 	if err := look(part); err != nil || old == nil {
 		return err
 	}
+	part.TolerateVerdicts(func(f partition.Finding) {
+		log.Warn("the salvaged state differs from what its log expects: check its rows, or restore a backup", "reason", f.String())
+	})
 	var failed error
 	if err := old.ReadTail(ctx, r.Shard, r.Replica, part.Position().Index, func(e entry.Raw) error {
 		failed = part.ApplyStored(e)
