@@ -194,7 +194,8 @@ func (p *Partition) diverge(f Finding) {
 }
 
 // TolerateVerdicts lets a salvaged state take all of its log, and be read, despite verdicts against it.
-// It must be called before any entry is applied. note hears of each such verdict, possibly from another goroutine.
+// The state then never diverges, so no running log may have it. Call this before any entry is applied.
+// note is called for each such verdict, possibly from another goroutine.
 func (p *Partition) TolerateVerdicts(note func(Finding)) { p.tolerated = note }
 
 // Reject makes the replica diverge because of a comparison that has no verdict in the log.

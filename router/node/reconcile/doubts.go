@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/partition"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/internal/former"
@@ -22,7 +23,8 @@ var errNotShared = errors.New("the group has gone on with another history, or th
 // So is one that meets a verdict against it.
 func (rc *Reconciler) recordDoubt(ctx context.Context, group string, r datadir.ReplicaID) error {
 	committed, err := rc.committedTimeline(ctx, r)
-	if ended := cmp.Or(ctx.Err(), rc.Self.Ctx.Err()); ended != nil {
+	differs := errors.Is(err, partition.ErrDiverged) // a later round wouldn't meet the verdict again
+	if ended := cmp.Or(ctx.Err(), rc.Self.Ctx.Err()); ended != nil && !differs {
 		return ended // progress is kept: a long tail takes several rounds
 	}
 	if err != nil {

@@ -60,6 +60,9 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 	defer rc.unopened.Unlock()
 	var found []*ReplacedReplica
 	look := func(dir string, r datadir.ReplicaID) {
+		if rc.ledger().ListsAsDifferent(r) {
+			return
+		}
 		c, err := rc.inspect(group, dir, r)
 		if err != nil {
 			rc.Self.Log.Warn("can't read the data of a replaced copy", "group", group, "folder", dir, "error", err)
@@ -88,9 +91,7 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 	}
 	lookAside := func(aside []datadir.ReplicaID) {
 		for _, r := range aside {
-			if !rc.ledger().ListsAsDifferent(r) {
-				look(rc.asideDir(r), r)
-			}
+			look(rc.asideDir(r), r)
 		}
 	}
 	lookAside(aside)

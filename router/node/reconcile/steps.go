@@ -165,11 +165,11 @@ func (rc *Reconciler) catchUp(ctx context.Context, ro *round) error {
 
 func (rc *Reconciler) applyUncommitted(ctx context.Context, group string, r datadir.ReplicaID) error {
 	err := rc.takeOverLog(ctx, r, rc.placeDir(r))
+	if errors.Is(err, partition.ErrDiverged) { // first, because a later round wouldn't meet the verdict again
+		return rc.keep(former.Unconfirmed(group, r, 0), err) // so it keeps its log, and is no source for a recovery
+	}
 	if ctx.Err() != nil {
 		return ctx.Err() // progress is kept: a long tail takes several rounds
-	}
-	if errors.Is(err, partition.ErrDiverged) {
-		return rc.keep(former.Unconfirmed(group, r, 0), err) // so it keeps its log, and is no source for a recovery
 	}
 	if err != nil {
 		rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", nameOf(r), "error", err)

@@ -20,7 +20,11 @@ func (s seeded) ApplyTail(ctx context.Context, part *partition.Partition, r data
 
 func withVerdict(t *testing.T) (rc *Reconciler, r datadir.ReplicaID, last uint64) {
 	t.Helper()
-	rc = newReconciler(t, openDir(t), nil)
+	replaced := &catalog.Catalog{
+		Groups:      []catalog.Group{{Name: "bank", Shard: txlogtest.Shard}},
+		AllReplicas: []catalog.Replica{{Group: "bank", Node: 1, ID: 2, Kind: catalog.KindData}},
+	}
+	rc = newReconciler(t, openDir(t), &staleCatalog{local: replaced})
 	r = datadir.ReplicaID{Shard: txlogtest.Shard, Replica: 1}
 	logs, last := nodetest.StateBeforeAVerdict(t, rc.Self, rc.placeDir(r))
 	rc.Replicas = seeded{rc: rc, logs: logs}
@@ -44,8 +48,14 @@ func TestACopyWithAVerdictInItsLogIsListed(t *testing.T) {
 			if found, err := rc.inspect("bank", rc.placeDir(r), r); err != nil || found.Applied != last-1 {
 				t.Errorf("got %+v and %v, want a state that ends at the verdict", found, err)
 			}
+			if found, err := rc.Replaced(t.Context(), "bank"); found != nil || err != nil {
+				t.Errorf("got %+v and %v, want no source for a recovery", found, err)
+			}
 			if err := rc.applyTail(t.Context(), r, rc.placeDir(r)); err != nil {
 				t.Errorf("salvage can't complete the copy: %v", err)
+			}
+			if found, err := rc.inspect("bank", rc.placeDir(r), r); err != nil || found.Applied != last {
+				t.Errorf("got %+v and %v, want a state with all of its log", found, err)
 			}
 		})
 	}

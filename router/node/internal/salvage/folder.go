@@ -39,6 +39,8 @@ type folderCopy struct {
 	dir   string
 	// quarantined means that it has diverged. The rest of its log is then the group's, and is not applied.
 	quarantined bool
+	// differed means that the ledger lists it because its history or data is not its group's.
+	differed bool
 	// reserved means that the ledger knows its group as one for the cluster's admins.
 	reserved bool
 }
@@ -114,7 +116,7 @@ func (f *Folder) Salvage(ctx context.Context, spec api.SalvageSpec, out io.Write
 		if found.incomplete != "" {
 			addNote(&page, "this copy lacks the end of its log, so later transactions may be missing: %s", found.incomplete)
 		}
-		if c.quarantined || found.differed {
+		if c.quarantined || c.differed || found.differed {
 			addNote(&page, differedNote)
 		}
 		if spec.After > found.last {
@@ -199,6 +201,9 @@ func findCopies(dir *datadir.Dir) (found []folderCopy, err error) {
 			c.dir = filepath.Join(dir.Path, datadir.AsideDir, c.id())
 			found = append(found, c) // if its state is empty, its log may still have everything
 		}
+	}
+	for i, c := range found {
+		found[i].differed = ledger.ListsAsDifferent(c.ReplicaID)
 	}
 	slices.SortFunc(found, func(a, b folderCopy) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.Replica, b.Replica))

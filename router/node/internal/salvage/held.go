@@ -57,7 +57,7 @@ type condition struct {
 	term       uint64 // of its last entry, or 0 if that is unknown
 	broken     string // why the state can't be read
 	incomplete string // why the rest of the log is not applied
-	differed   bool   // its log has a verdict against it; set only for a stopped node's folder
+	differed   bool   // it met a verdict against it while a stopped node's folder was read
 	hasParts   bool   // it knows of a transaction across groups
 }
 
