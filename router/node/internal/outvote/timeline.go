@@ -94,10 +94,17 @@ func (t Timeline) Shares(other Timeline) uint64 {
 		}
 		return max(next.First, 1) - 1
 	}
-	for i, r := range slices.Backward(t.Reigns) {
-		if j := slices.Index(other.Reigns, r); j >= 0 {
-			return min(end(t, i), end(other, j))
-		}
+	i := slices.IndexFunc(t.Reigns, func(r Reign) bool { return slices.Contains(other.Reigns, r) })
+	if i < 0 {
+		return 0
 	}
-	return 0
+	j := slices.Index(other.Reigns, t.Reigns[i])
+	if i > 0 && j > 0 {
+		return 0 // they had parted before the first reign that both remember
+	}
+	// The first difference counts. An outvoted copy may have got later entries of its group, and so a later reign.
+	for i+1 < len(t.Reigns) && j+1 < len(other.Reigns) && t.Reigns[i+1] == other.Reigns[j+1] {
+		i, j = i+1, j+1
+	}
+	return min(end(t, i), end(other, j))
 }
