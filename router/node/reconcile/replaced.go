@@ -11,6 +11,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/timing"
+	"lockstep/txlog"
 )
 
 // ReplacedReplica describes the data of a replica that was replaced while its node was away. Once
@@ -162,7 +163,11 @@ func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir st
 			return err // it failed while it opened, so nothing would end a failed Apply
 		}
 		tailErr := rc.Replicas.ApplyTail(ctx, part, r)
-		if err := cmp.Or(part.Flush(), tailErr); err != nil { // a compacted log must not hide a failed flush
+		flushErr := part.Flush()
+		if flushErr != nil && errors.Is(tailErr, txlog.ErrCompacted) {
+			return flushErr // alone, because a caller may excuse a compacted log
+		}
+		if err := errors.Join(tailErr, flushErr); err != nil {
 			return err
 		}
 	}
