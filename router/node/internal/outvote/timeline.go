@@ -82,14 +82,43 @@ func (t Timeline) missed(r Reign) bool {
 	return n > 0 && r.Epoch >= t.Reigns[0].Epoch && !slices.Contains(t.Reigns, r) && (t.Reigns[n-1].Epoch >= r.Epoch || r.First != 0 && t.Revision >= r.First)
 }
 
+// PartsAtUnknownPlace reports whether two timelines show that their histories differ, but not from where.
+// Shares returns 0 then, as it does if they show nothing. A difference that a recovery explains doesn't count.
+func (t Timeline) PartsAtUnknownPlace(other Timeline) bool {
+	areRivals := slices.ContainsFunc(t.Reigns, other.hadRivalOf) || slices.ContainsFunc(other.Reigns, t.hadRivalOf)
+	return areRivals && t.Shares(other) == 0
+}
+
+// hadRivalOf reports whether the timeline had another primary in the epoch of a reign.
+func (t Timeline) hadRivalOf(r Reign) bool {
+	i := slices.IndexFunc(t.Reigns, func(own Reign) bool { return own.Epoch >= r.Epoch })
+	switch {
+	case i < 0:
+		return false // it ends before that epoch
+	case t.Reigns[i].Epoch == r.Epoch:
+		return t.Reigns[i] != r
+	case i == 0:
+		return false // it has forgotten that epoch
+	}
+	return !endsWithRecovery(t.Reigns[i-1], t.Reigns[i])
+}
+
+func endsWithRecovery(r, next Reign) bool { return next.Epoch > r.Epoch+recoveryGap }
+
+// HasForgotten reports whether the timeline has dropped reigns that may have begun after a revision.
+func (t Timeline) HasForgotten(revision uint64) bool {
+	return len(t.Reigns) >= engine.AssignmentsKept && revision+1 < t.Reigns[0].First
+}
+
 // Shares returns the last revision that two timelines have in common, or 0 if they don't tell.
+// It can't see a difference among reigns that one of them has forgotten.
 func (t Timeline) Shares(other Timeline) uint64 {
 	end := func(t Timeline, i int) uint64 {
 		if i+1 == len(t.Reigns) {
 			return t.Revision
 		}
 		next := t.Reigns[i+1]
-		if next.First == 0 && next.Epoch > t.Reigns[i].Epoch+recoveryGap {
+		if next.First == 0 && endsWithRecovery(t.Reigns[i], next) {
 			return t.Revision // the reign lasted until a recovery, whose plan tells the rest
 		}
 		return max(next.First, 1) - 1

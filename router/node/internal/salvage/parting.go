@@ -12,6 +12,8 @@ type parting struct {
 	// or made before the time before. A zero time proves nothing.
 	seen   uint64
 	before time.Time
+	// isUnknown means that they have parted, and nothing tells where.
+	isUnknown bool
 }
 
 // partingOf begins with all that the former catalog has, and cuts that at each break between the two.
@@ -32,19 +34,28 @@ func partingOf(former, present *rights, outvoted bool) parting {
 	}
 
 	// The former catalog was recovered without the present one.
+	formerWasRecovered := false
 	for shard, r := range former.recoveries {
 		if _, inBoth := present.recoveries[shard]; inBoth {
 			continue
 		}
+		formerWasRecovered = true
 		p.continued = false
 		p.cutAt(r.revision)
 	}
 
 	// Both have used the same revisions for different transactions.
 	shared := former.timeline.Shares(present.timeline)
+	mayHaveForgotten := former.timeline.HasForgotten(0) || present.timeline.HasForgotten(0)
+	if outvoted && shared >= former.Revision && mayHaveForgotten {
+		shared = 0 // they differ, but not in the time that both remember
+	}
 	timelinesPartEarlier := shared != 0 && shared < p.kept
-	if outvoted || timelinesPartEarlier {
+	// Two catalogs that were both recovered use the same epochs again, so their primaries prove nothing.
+	partSomewhere := !formerWasRecovered && former.timeline.PartsAtUnknownPlace(present.timeline)
+	if outvoted || timelinesPartEarlier || partSomewhere {
 		p.cutAt(shared)
+		p.isUnknown = p.seen == 0
 	}
 
 	// What was made before a primary's time has a revision before that primary's first one.

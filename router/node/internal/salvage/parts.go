@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/process"
 	"lockstep/router/node/repair"
 )
@@ -29,7 +30,7 @@ const (
 
 const (
 	unsearchedNote = "the search for its parts of transactions across groups has not ended, so lockstep group repair may not list all yet"
-	unknownNote    = "its history can't be compared with the group's, so lockstep group repair doesn't list its parts of " +
+	unknownNote    = "its history can't be compared with the group's, so lockstep group repair may not list its parts of " +
 		"transactions across groups: compare the other groups with a fork"
 	lateNote = "the groups don't remember all its transactions across groups, so lockstep group repair lists their parts " +
 		"only if an earlier search has found them: compare the other groups with a fork"
@@ -40,7 +41,7 @@ type partSearch struct {
 	running atomic.Bool
 	// doneIn is the group's shard in which the search has last succeeded, or 0.
 	doneIn atomic.Uint64
-	// isUnknown means that the timelines don't tell where the histories part.
+	// isUnknown means that the histories may part at a place that the timelines don't show.
 	isUnknown atomic.Bool
 	// isLate means that some group's receipts no longer reach back to there.
 	isLate atomic.Bool
@@ -105,9 +106,9 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	}
 	own := h.timeline.Load()
 	shared := own.Shares(group)
+	h.search.isUnknown.Store(h.mayPartUnseen(*own, group))
 	if shared == 0 {
-		h.search.isUnknown.Store(true) // a guess could list parts that the group has applied
-		return nil
+		return nil // a guess could list parts that the group has applied
 	}
 	if shared >= own.Revision {
 		return nil
@@ -130,6 +131,14 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	isLate, err := s.Repairer.SearchOutvoted(ctx, g.Name, lost)
 	h.search.isLate.Store(isLate)
 	return err
+}
+
+// mayPartUnseen reports whether the copy's history may part from its group's at a place that their timelines don't show.
+func (h *heldCopy) mayPartUnseen(own, group outvote.Timeline) bool {
+	if !h.Differed {
+		return own.PartsAtUnknownPlace(group)
+	}
+	return own.Shares(group) == 0 || own.HasForgotten(h.Equal) || group.HasForgotten(h.Equal)
 }
 
 // awaitSearch gives the search a moment. Most end at once, because the histories don't part.
@@ -171,7 +180,7 @@ func (s *Salvager) addSearchNote(page *api.Salvage, h *heldCopy) {
 	case !h.found.Load().hasParts:
 	case s.awaitsSearch(s.Catalog.Current(), h):
 		addNote(page, unsearchedNote)
-	case h.Differed && h.search.isUnknown.Load():
+	case h.search.isUnknown.Load():
 		addNote(page, unknownNote)
 	case h.search.isLate.Load():
 		addNote(page, lateNote)

@@ -88,7 +88,7 @@ func (s *Salvager) revokeAgain(ctx context.Context, h *heldCopy) (*comparison, e
 	done.parting = partingOf(former, present, h.Differed)
 	done.actions = lostActions(former, present, done.parting)
 	done.notes = present.redone[h.ID()]
-	if h.Differed && done.seen == 0 {
+	if done.isUnknown {
 		done.notes = append(done.notes, "an outvoted catalog can't be compared with the present one: check tokens and roles yourself")
 	}
 	lost, overruled := lostRevocations(former, present, done.parting)

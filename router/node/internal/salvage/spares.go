@@ -176,8 +176,9 @@ func (h *heldCopy) partFrom(group outvote.Timeline, cat *catalog.Catalog) {
 	if own == nil {
 		return
 	}
-	shared := own.Shares(group) // 0 if the timelines don't tell
-	if kept, _ := h.kept(cat); 0 < shared && shared < min(kept, own.Revision) {
+	shared := own.Shares(group)
+	timelinesTell := shared != 0 || own.PartsAtUnknownPlace(group)
+	if kept, _ := h.kept(cat); timelinesTell && shared < min(kept, own.Revision) {
 		h.parted.Store(&shared)
 	}
 }

@@ -1,0 +1,108 @@
+package salvage
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/outvote"
+)
+
+// timelineFrom returns a timeline whose reigns have ten revisions each. Two histories have different primaries.
+func timelineFrom(epoch uint64, reigns int, history int64) outvote.Timeline {
+	var t outvote.Timeline
+	for range reigns {
+		t.Reigns = append(t.Reigns, outvote.Reign{Epoch: epoch, SinceMillis: history, First: 10*epoch + 1})
+		epoch++
+		t.Revision = 10 * epoch
+	}
+	return t
+}
+
+// rivals returns two timelines that have parted before all that they remember, and have met again.
+func rivals() (own, group outvote.Timeline) {
+	own, group = timelineFrom(5, engine.AssignmentsKept, 1), timelineFrom(5, engine.AssignmentsKept, 1)
+	own.Reigns[0].SinceMillis = 2
+	return own, group
+}
+
+func TestNothingCountsAsKeptIfCatalogsHavePartedSomewhere(t *testing.T) {
+	own, group := rivals()
+	former := &rights{Catalog: &catalog.Catalog{Revision: own.Revision}, now: time.Unix(90, 0), timeline: own}
+	present := &rights{
+		Catalog:    &catalog.Catalog{},
+		timeline:   group,
+		recoveries: map[int64]recovery{1: {revision: 300}},
+		rows:       map[rowKey]right{{"callers", "new"}: {written: 55, made: time.Unix(50, 0)}},
+	}
+	p := partingOf(former, present, false)
+	if p.kept != 0 || !p.isUnknown {
+		t.Errorf("got %+v, want an unknown parting", p)
+	}
+	if lost, _ := lostRevocations(former, present, p); len(lost) > 0 {
+		t.Errorf("a token that the former catalog never saw is revoked: %+v", lost)
+	}
+
+	former.recoveries = map[int64]recovery{2: {revision: 40}}
+	if p := partingOf(former, present, false); p.kept != 40 || p.isUnknown {
+		t.Errorf("got %+v, want the revision at which the former catalog was recovered", p)
+	}
+}
+
+// An outvoted catalog has got later entries of the present one, which now remembers nothing before those.
+func TestAnOutvotedCatalogIsNotEqualBecauseTheDifferenceIsForgotten(t *testing.T) {
+	own := timelineFrom(3, 3, 1)
+	former := &rights{Catalog: &catalog.Catalog{Revision: own.Revision}, timeline: own}
+	for firstEpoch, want := range map[uint64]uint64{5: 0, 0: own.Revision} {
+		present := &rights{Catalog: &catalog.Catalog{}, timeline: timelineFrom(firstEpoch, engine.AssignmentsKept, 1)}
+		if p := partingOf(former, present, true); p.kept != want || p.isUnknown != (want == 0) {
+			t.Errorf("with reigns from epoch %d: got %+v, want that it has kept %d", firstEpoch, p, want)
+		}
+	}
+}
+
+func TestTheListHasEverythingIfHistoriesHavePartedSomewhere(t *testing.T) {
+	own, rival := rivals()
+	for name, tt := range map[string]struct {
+		group outvote.Timeline
+		want  uint64
+	}{
+		"they have parted":        {rival, 0},
+		"the group has forgotten": {timelineFrom(100, engine.AssignmentsKept, 1), 300},
+		"no answer":               {outvote.Timeline{}, 300},
+	} {
+		h := &heldCopy{}
+		h.compared.Store(&comparison{parting: parting{kept: 300, continued: true}}) // in place of a plan
+		h.timeline.Store(&own)
+		h.partFrom(tt.group, &catalog.Catalog{})
+		if kept, _ := h.kept(&catalog.Catalog{}); kept != tt.want {
+			t.Errorf("%s: the group has kept %d, want %d", name, kept, tt.want)
+		}
+	}
+}
+
+func TestTheSearchForPartsKnowsWhatTimelinesHide(t *testing.T) {
+	own, rival := rivals()
+	young, full := timelineFrom(3, 5, 1), timelineFrom(5, engine.AssignmentsKept, 1)
+	for name, tt := range map[string]struct {
+		own, group outvote.Timeline
+		differed   bool
+		equal      uint64
+		want       bool
+	}{
+		"they have parted somewhere":          {own: own, group: rival, want: true},
+		"a recovery was long ago":             {own: young, group: timelineFrom(100, engine.AssignmentsKept, 1)},
+		"it was outvoted long ago":            {own: young, group: timelineFrom(100, engine.AssignmentsKept, 1), differed: true, want: true},
+		"the group has forgotten the parting": {own: young, group: full, differed: true, equal: 40, want: true},
+		"the copy has forgotten the parting":  {own: full, group: young, differed: true, equal: 40, want: true},
+		"both remember the parting":           {own: young, group: full, differed: true, equal: 50},
+		"neither has forgotten anything":      {own: young, group: young, differed: true},
+	} {
+		h := &heldCopy{}
+		h.Differed, h.Equal = tt.differed, tt.equal
+		if got := h.mayPartUnseen(tt.own, tt.group); got != tt.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
