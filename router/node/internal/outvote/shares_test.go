@@ -25,7 +25,7 @@ func TestHistoriesThatHavePartedNeverShareMore(t *testing.T) {
 func TestOnlyRivalPrimariesShowAPartingAtAnUnknownPlace(t *testing.T) {
 	before, later := Reign{Epoch: 14, SinceMillis: 1, First: 502}, Reign{Epoch: 18, SinceMillis: 4, First: 783}
 	lost, kept := Reign{Epoch: 15, SinceMillis: 2, First: 637}, Reign{Epoch: 15, SinceMillis: 3, First: 637}
-	next, recovered := Reign{Epoch: 16, SinceMillis: 3, First: 700}, Reign{Epoch: 1_000_015, SinceMillis: 5, First: 1_000_600}
+	next, recovered := Reign{Epoch: 16, SinceMillis: 3, First: 700}, Reign{Epoch: 1_000_015, SinceMillis: 5}
 	old := func(r Reign) Reign { return Reign{Epoch: r.Epoch, SinceMillis: r.SinceMillis} }
 	for name, tt := range map[string]struct {
 		own, group []Reign

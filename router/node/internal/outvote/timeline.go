@@ -21,7 +21,7 @@ type Timeline struct {
 	Halted bool `json:"halted,omitempty"`
 }
 
-// Reign is the time of one primary. First is its first revision, or 0 before format 8.
+// Reign is the time of one primary. First is its first revision. It is 0 before format 8, and if a recovery began the reign.
 type Reign struct {
 	Epoch       uint64 `json:"epoch"`
 	SinceMillis int64  `json:"since_ms"`
@@ -89,7 +89,7 @@ func (t Timeline) PartsAtUnknownPlace(other Timeline) bool {
 	return areRivals && t.Shares(other) == 0
 }
 
-// hadRivalOf reports whether the timeline had another primary in the epoch of a reign.
+// hadRivalOf reports whether the timeline had another primary in the epoch of a reign, or went past that epoch without a recovery.
 func (t Timeline) hadRivalOf(r Reign) bool {
 	i := slices.IndexFunc(t.Reigns, func(own Reign) bool { return own.Epoch >= r.Epoch })
 	switch {
@@ -107,7 +107,11 @@ func endsWithRecovery(r, next Reign) bool { return next.Epoch > r.Epoch+recovery
 
 // HasForgotten reports whether the timeline has dropped reigns that may have begun after a revision.
 func (t Timeline) HasForgotten(revision uint64) bool {
-	return len(t.Reigns) >= engine.AssignmentsKept && revision+1 < t.Reigns[0].First
+	if len(t.Reigns) < engine.AssignmentsKept {
+		return false
+	}
+	first := t.Reigns[0].First
+	return first == 0 || revision+1 < first
 }
 
 // Shares returns the last revision that two timelines have in common, or 0 if they don't tell.

@@ -34,12 +34,17 @@ func (s *Salvager) readPage(ctx context.Context, h *heldCopy, spec api.SalvageSp
 		addNote(&page, differedNote)
 	}
 	s.addSearchNote(&page, h)
-	group := s.presentView(ctx, h)
+	// An outvoted copy can execute the end of its group's log before it is stopped, so not all its later transactions are lost.
+	mayShareAny := h.Differed || h.partsAtUnknownPlace()
+	var group *partition.View
+	if mayShareAny {
+		group = s.presentView(ctx, h.Group)
+	}
 	if group != nil {
 		defer group.Close()
 	}
 	switch {
-	case h.Differed:
+	case mayShareAny:
 		addNote(&page, "the group may have some of these transactions too: repeat one only with its id and caller, or ask the group for its id first")
 	case page.From.AtLeast:
 		addNote(&page, "the group may have the first transactions after revision %d too, or others under the same revisions: "+
@@ -51,11 +56,10 @@ func (s *Salvager) readPage(ctx context.Context, h *heldCopy, spec api.SalvageSp
 	return page, err
 }
 
-// presentView returns the state of a copy's group if the copy has differed and this node has that state. Otherwise it returns nil.
-// An outvoted copy can execute the end of its group's log before it is stopped, so not all its later transactions are lost.
-func (s *Salvager) presentView(ctx context.Context, h *heldCopy) *partition.View {
-	c := s.Replicas.Get(h.Group)
-	if !h.Differed || c == nil {
+// presentView returns a group's state, or nil if this node doesn't have it.
+func (s *Salvager) presentView(ctx context.Context, group string) *partition.View {
+	c := s.Replicas.Get(group)
+	if c == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)

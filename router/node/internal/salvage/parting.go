@@ -4,7 +4,7 @@ import "time"
 
 // parting says where the history of a former catalog parts from the present one's.
 type parting struct {
-	// The present catalog has at least the former one's revisions up to kept.
+	// The present catalog has at least the former one's revisions up to kept, unless isUnknown is set.
 	kept uint64
 	// continued means that the present catalog was rebuilt from the former one's history.
 	continued bool
@@ -46,16 +46,15 @@ func partingOf(former, present *rights, outvoted bool) parting {
 
 	// Both have used the same revisions for different transactions.
 	shared := former.timeline.Shares(present.timeline)
-	mayHaveForgotten := former.timeline.HasForgotten(0) || present.timeline.HasForgotten(0)
-	if outvoted && shared >= former.Revision && mayHaveForgotten {
-		shared = 0 // they differ, but not in the time that both remember
-	}
 	timelinesPartEarlier := shared != 0 && shared < p.kept
-	// Two catalogs that were both recovered use the same epochs again, so their primaries prove nothing.
-	partSomewhere := !formerWasRecovered && former.timeline.PartsAtUnknownPlace(present.timeline)
-	if outvoted || timelinesPartEarlier || partSomewhere {
+	if outvoted || timelinesPartEarlier {
 		p.cutAt(shared)
 		p.isUnknown = p.seen == 0
+	}
+
+	// Two catalogs that were both recovered use the same epochs again, so their primaries prove nothing.
+	if !formerWasRecovered && former.timeline.PartsAtUnknownPlace(present.timeline) {
+		p.isUnknown = true // without a cut, because it is safer to revoke too much than nothing
 	}
 
 	// What was made before a primary's time has a revision before that primary's first one.
@@ -74,6 +73,14 @@ func (p *parting) cutAt(revision uint64) {
 	p.kept = min(p.kept, revision)
 	p.seen = min(p.seen, revision)
 	p.before = time.Time{}
+}
+
+// surelyKept returns the last revision of the former catalog that the present one is known to have.
+func (p parting) surelyKept() uint64 {
+	if p.isUnknown {
+		return 0
+	}
+	return p.kept
 }
 
 // hasSeen reports whether the former catalog knew the last decision about a row of the present one.

@@ -28,36 +28,40 @@ func rivals() (own, group outvote.Timeline) {
 }
 
 func TestNothingCountsAsKeptIfCatalogsHavePartedSomewhere(t *testing.T) {
-	own, group := rivals()
-	former := &rights{Catalog: &catalog.Catalog{Revision: own.Revision}, now: time.Unix(90, 0), timeline: own}
-	present := &rights{
-		Catalog:    &catalog.Catalog{},
-		timeline:   group,
-		recoveries: map[int64]recovery{1: {revision: 300}},
-		rows:       map[rowKey]right{{"callers", "new"}: {written: 55, made: time.Unix(50, 0)}},
-	}
-	p := partingOf(former, present, false)
-	if p.kept != 0 || !p.isUnknown {
-		t.Errorf("got %+v, want an unknown parting", p)
-	}
-	if lost, _ := lostRevocations(former, present, p); len(lost) > 0 {
-		t.Errorf("a token that the former catalog never saw is revoked: %+v", lost)
-	}
-
-	former.recoveries = map[int64]recovery{2: {revision: 40}}
-	if p := partingOf(former, present, false); p.kept != 40 || p.isUnknown {
-		t.Errorf("got %+v, want the revision at which the former catalog was recovered", p)
-	}
-}
-
-// An outvoted catalog has got later entries of the present one, which now remembers nothing before those.
-func TestAnOutvotedCatalogIsNotEqualBecauseTheDifferenceIsForgotten(t *testing.T) {
-	own := timelineFrom(3, 3, 1)
-	former := &rights{Catalog: &catalog.Catalog{Revision: own.Revision}, timeline: own}
-	for firstEpoch, want := range map[uint64]uint64{5: 0, 0: own.Revision} {
-		present := &rights{Catalog: &catalog.Catalog{}, timeline: timelineFrom(firstEpoch, engine.AssignmentsKept, 1)}
-		if p := partingOf(former, present, true); p.kept != want || p.isUnknown != (want == 0) {
-			t.Errorf("with reigns from epoch %d: got %+v, want that it has kept %d", firstEpoch, p, want)
+	own, rival := rivals()
+	for name, tt := range map[string]struct {
+		group    outvote.Timeline
+		theirs   map[int64]recovery
+		outvoted bool
+		kept     uint64
+	}{
+		"they have parted":       {group: rival},
+		"both were recovered":    {group: rival, theirs: map[int64]recovery{2: {revision: 40}}, kept: 40},
+		"a plain recovery":       {group: own, kept: 300},
+		"the copy also differed": {group: own, outvoted: true, kept: 300},
+	} {
+		former := &rights{
+			Catalog:    &catalog.Catalog{Revision: own.Revision},
+			now:        time.Unix(90, 0),
+			timeline:   own,
+			recoveries: tt.theirs,
+			decisions:  map[string]decision{"id": {action: "delete role clerk", revision: 35}},
+		}
+		present := &rights{
+			Catalog:    &catalog.Catalog{},
+			timeline:   tt.group,
+			recoveries: map[int64]recovery{1: {revision: 300}},
+			rows:       map[rowKey]right{{"callers", "revoked"}: {written: 20, made: time.Unix(50, 0)}},
+		}
+		p := partingOf(former, present, tt.outvoted)
+		if p.surelyKept() != tt.kept || p.isUnknown != (tt.kept == 0) {
+			t.Errorf("%s: got %+v, want that it has kept %d", name, p, tt.kept)
+		}
+		if actions := lostActions(former, present, p); (len(actions) == 1) != p.isUnknown {
+			t.Errorf("%s: the lost actions are %q", name, actions)
+		}
+		if lost, _ := lostRevocations(former, present, p); len(lost) != 1 {
+			t.Errorf("%s: got %+v, want that the token is revoked again", name, lost)
 		}
 	}
 }
@@ -79,12 +83,17 @@ func TestTheListHasEverythingIfHistoriesHavePartedSomewhere(t *testing.T) {
 		if kept, _ := h.kept(&catalog.Catalog{}); kept != tt.want {
 			t.Errorf("%s: the group has kept %d, want %d", name, kept, tt.want)
 		}
+		if got := h.partsAtUnknownPlace(); got != (tt.want == 0) {
+			t.Errorf("%s: that the place is unknown is %t", name, got)
+		}
 	}
 }
 
 func TestTheSearchForPartsKnowsWhatTimelinesHide(t *testing.T) {
 	own, rival := rivals()
 	young, full := timelineFrom(3, 5, 1), timelineFrom(5, engine.AssignmentsKept, 1)
+	recovered := timelineFrom(5, engine.AssignmentsKept, 1)
+	recovered.Reigns[0].First = 0
 	for name, tt := range map[string]struct {
 		own, group outvote.Timeline
 		differed   bool
@@ -96,6 +105,7 @@ func TestTheSearchForPartsKnowsWhatTimelinesHide(t *testing.T) {
 		"it was outvoted long ago":            {own: young, group: timelineFrom(100, engine.AssignmentsKept, 1), differed: true, want: true},
 		"the group has forgotten the parting": {own: young, group: full, differed: true, equal: 40, want: true},
 		"the copy has forgotten the parting":  {own: full, group: young, differed: true, equal: 40, want: true},
+		"the oldest reign has no revision":    {own: full, group: recovered, differed: true, equal: 50, want: true},
 		"both remember the parting":           {own: young, group: full, differed: true, equal: 50},
 		"neither has forgotten anything":      {own: young, group: young, differed: true},
 	} {

@@ -30,7 +30,7 @@ const (
 
 const (
 	unsearchedNote = "the search for its parts of transactions across groups has not ended, so lockstep group repair may not list all yet"
-	unknownNote    = "its history can't be compared with the group's, so lockstep group repair may not list its parts of " +
+	unknownNote    = "its history can't be fully compared with the group's, so lockstep group repair may not list its parts of " +
 		"transactions across groups: compare the other groups with a fork"
 	lateNote = "the groups don't remember all its transactions across groups, so lockstep group repair lists their parts " +
 		"only if an earlier search has found them: compare the other groups with a fork"
@@ -180,10 +180,13 @@ func (s *Salvager) addSearchNote(page *api.Salvage, h *heldCopy) {
 	case !h.found.Load().hasParts:
 	case s.awaitsSearch(s.Catalog.Current(), h):
 		addNote(page, unsearchedNote)
-	case h.search.isUnknown.Load():
-		addNote(page, unknownNote)
-	case h.search.isLate.Load():
-		addNote(page, lateNote)
+	default:
+		if h.search.isUnknown.Load() {
+			addNote(page, unknownNote)
+		}
+		if h.search.isLate.Load() {
+			addNote(page, lateNote)
+		}
 	}
 }
 

@@ -201,7 +201,7 @@ func lostActions(former, present *rights, p parting) (notes []string) {
 	var lost []decision
 	for id, d := range former.decisions {
 		_, inBoth := present.decisions[id]
-		if d.revision > p.kept && !inBoth {
+		if d.revision > p.surelyKept() && !inBoth {
 			lost = append(lost, d)
 		}
 	}

@@ -89,7 +89,8 @@ func (s *Salvager) revokeAgain(ctx context.Context, h *heldCopy) (*comparison, e
 	done.actions = lostActions(former, present, done.parting)
 	done.notes = present.redone[h.ID()]
 	if done.isUnknown {
-		done.notes = append(done.notes, "an outvoted catalog can't be compared with the present one: check tokens and roles yourself")
+		done.notes = append(done.notes, "the former catalog's history can't be compared with the present one's, so revocations may be missing, or too many: "+
+			"check tokens and roles yourself")
 	}
 	lost, overruled := lostRevocations(former, present, done.parting)
 	if err := s.remember(ctx, basis, present, overruled); err != nil {

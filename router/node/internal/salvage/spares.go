@@ -102,10 +102,16 @@ func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
 	return *parted, true
 }
 
+// partsAtUnknownPlace reports whether the timelines have overruled the record, and have left no revision that is known to be kept.
+func (h *heldCopy) partsAtUnknownPlace() bool {
+	parted, compared := h.parted.Load(), h.compared.Load()
+	return parted != nil && *parted == 0 || compared != nil && compared.isUnknown
+}
+
 // keptByRecord is kept without a look at the timelines.
 func (h *heldCopy) keptByRecord(cat *catalog.Catalog) (revision uint64, known bool) {
 	if c := h.compared.Load(); c != nil {
-		return c.kept, c.continued || h.Single
+		return c.surelyKept(), c.continued || h.Single
 	}
 	if h.Single {
 		return h.Equal, true
