@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -38,6 +39,9 @@ type Assignment struct {
 	// NextRevision is the group's first revision under a primary, from FormatUpkeep on. Whoever saw that
 	// revision earlier has seen a transaction that the group's disks have lost.
 	NextRevision uint64
+	// Lineage is a hash of all earlier primaries, from FormatTenants on. Two histories that have parted can get
+	// an equal assignment again. Its lineage still tells them apart when History has forgotten the difference.
+	Lineage uint64
 }
 
 // Task is a task that was assigned at least once. It is remembered when nobody holds it
@@ -115,6 +119,17 @@ func (ts *tasks) markDirty(name string) {
 	ts.dirty[name] = struct{}{}
 }
 
+// nextLineage returns the Lineage of the next primary.
+func (ts *tasks) nextLineage() uint64 {
+	i, known := ts.find(primaryTask)
+	if !known {
+		return 0
+	}
+	last := ts.list[i].Assignment
+	sum := sha256.Sum256(record.AppendNumbers(nil, last.Lineage, last.Epoch, uint64(last.SinceMillis), last.NextRevision))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
 // longestUnassigned returns the task that has been unassigned for longest; -1 if all are
 // held.
 func longestUnassigned(list []Task) int {
@@ -142,6 +157,9 @@ func (m *Machine) applyAssign() error {
 	made := Assignment{Holder: a.Holder, Epoch: a.Epoch, SinceMillis: m.nowMillis, Reason: a.Reason, Text: a.Text}
 	if m.format >= FormatUpkeep && a.Task == primaryTask {
 		made.NextRevision = m.revision + 1
+	}
+	if m.format >= FormatTenants && a.Task == primaryTask {
+		made.Lineage = m.tasks.nextLineage()
 	}
 	switch {
 	case a.Epoch != m.epoch+1:
@@ -215,20 +233,28 @@ const tasksFormat = 1
 
 // append appends a task as it is stored: the format, the number of assignments, and the
 // assignments, newest first, so that the present one can be read without the others. Their
-// NextRevision follows in the same order, if any has one.
+// NextRevision follows in the same order, if any has one. Their Lineage follows likewise.
+// Whatever has a Lineage has a NextRevision too.
 func (t *Task) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, tasksFormat), uint64(1+len(t.History)))
 	dst = t.Assignment.append(dst)
 	for _, a := range slices.Backward(t.History) {
 		dst = a.append(dst)
 	}
-	if t.NextRevision != 0 || slices.ContainsFunc(t.History, func(a Assignment) bool { return a.NextRevision != 0 }) {
-		dst = record.AppendNumbers(dst, t.NextRevision)
-		for _, a := range slices.Backward(t.History) {
-			dst = record.AppendNumbers(dst, a.NextRevision)
-		}
+	dst = t.appendOptional(dst, func(a Assignment) uint64 { return a.NextRevision })
+	return t.appendOptional(dst, func(a Assignment) uint64 { return a.Lineage })
+}
+
+// appendOptional appends one number of each assignment, newest first, unless all are 0.
+func (t *Task) appendOptional(dst []byte, number func(Assignment) uint64) []byte {
+	numbers := []uint64{number(t.Assignment)}
+	for _, a := range slices.Backward(t.History) {
+		numbers = append(numbers, number(a))
 	}
-	return dst
+	if slices.Max(numbers) == 0 {
+		return dst
+	}
+	return record.AppendNumbers(dst, numbers...)
 }
 
 func (a *Assignment) append(dst []byte) []byte {
@@ -247,6 +273,11 @@ func decodeTask(name string, raw []byte) (Task, error) {
 	if !d.Done() {
 		for i := range t.History {
 			t.History[i].NextRevision = d.Number()
+		}
+	}
+	if !d.Done() {
+		for i := range t.History {
+			t.History[i].Lineage = d.Number()
 		}
 	}
 	if err := endRecord(&d, "task "+name); err != nil || len(t.History) == 0 {

@@ -61,6 +61,7 @@ var histories = []history{
 	{"bans", makeBans},
 	{"erasures", makeErasures},
 	{"conversions", makeConversions},
+	{"lineages", makeLineages},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

@@ -26,6 +26,8 @@ type Reign struct {
 	Epoch       uint64 `json:"epoch"`
 	SinceMillis int64  `json:"since_ms"`
 	First       uint64 `json:"first"`
+	// Lineage makes two reigns differ if earlier ones did. It is 0 before format 9.
+	Lineage uint64 `json:"lineage,omitempty"`
 }
 
 // TimelineOf returns a state's timeline.
@@ -38,7 +40,7 @@ func TimelineOf(p *partition.Partition) (t Timeline) {
 	tasks := p.Tasks()
 	if primary, ok := tasks.Find(policy.TaskPrimary); ok {
 		for _, a := range append(slices.Clip(primary.History), primary.Assignment) {
-			t.Reigns = append(t.Reigns, Reign{a.Epoch, a.SinceMillis, a.NextRevision})
+			t.Reigns = append(t.Reigns, Reign{Epoch: a.Epoch, SinceMillis: a.SinceMillis, First: a.NextRevision, Lineage: a.Lineage})
 		}
 	}
 	return t
@@ -115,7 +117,7 @@ func (t Timeline) HasForgotten(revision uint64) bool {
 }
 
 // Shares returns the last revision that two timelines have in common, or 0 if they don't tell.
-// It can't see a difference among reigns that one of them has forgotten.
+// Before format 9, it can't see a difference among reigns that one of them has forgotten.
 func (t Timeline) Shares(other Timeline) uint64 {
 	end := func(t Timeline, i int) uint64 {
 		if i+1 == len(t.Reigns) {

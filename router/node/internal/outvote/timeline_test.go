@@ -3,7 +3,7 @@ package outvote
 import "testing"
 
 func TestOnlyTimelinesThatPartContradictEachOther(t *testing.T) {
-	a, b, other, c := Reign{1, 100, 1}, Reign{2, 200, 11}, Reign{2, 300, 8}, Reign{3, 400, 20}
+	a, b, other, c := reign(1, 100, 1), reign(2, 200, 11), reign(2, 300, 8), reign(3, 400, 20)
 	for name, test := range map[string]struct {
 		own, primary Timeline
 		contradicts  bool
@@ -13,8 +13,8 @@ func TestOnlyTimelinesThatPartContradictEachOther(t *testing.T) {
 		"ahead":                     {at(30, a, b, c), at(12, a, b), false, 12},
 		"forgotten":                 {at(10, a), at(30, c), false, 0},
 		"no answer":                 {at(10, a), Timeline{}, false, 0},
-		"before format 8":           {at(15, Reign{1, 100, 0}), at(30, Reign{1, 100, 0}, Reign{2, 200, 0}), false, 0},
-		"recovered before format 8": {at(15, Reign{1, 100, 0}), at(1_000_030, Reign{1, 100, 0}, Reign{1_000_002, 200, 0}), false, 15},
+		"before format 8":           {at(15, reign(1, 100, 0)), at(30, reign(1, 100, 0), reign(2, 200, 0)), false, 0},
+		"recovered before format 8": {at(15, reign(1, 100, 0)), at(1_000_030, reign(1, 100, 0), reign(1_000_002, 200, 0)), false, 15},
 		"one more transaction":      {at(11, a), at(30, a, b), true, 10},
 		"an election of its own":    {at(7, a, other), at(30, a, b), true, 7},
 		"the primary has no more":   {at(9, a, other), at(10, a), true, 7},
@@ -26,7 +26,7 @@ func TestOnlyTimelinesThatPartContradictEachOther(t *testing.T) {
 }
 
 func TestACopyIsASpareOnlyIfItsGroupIsKnownToHaveIt(t *testing.T) {
-	a, b, c := Reign{1, 100, 1}, Reign{2, 200, 11}, Reign{40, 400, 20}
+	a, b, c := reign(1, 100, 1), reign(2, 200, 11), reign(40, 400, 20)
 	for name, test := range map[string]struct {
 		own, group Timeline
 		want       Verdict
@@ -48,4 +48,8 @@ func TestACopyIsASpareOnlyIfItsGroupIsKnownToHaveIt(t *testing.T) {
 
 func at(revision uint64, reigns ...Reign) Timeline {
 	return Timeline{Reigns: reigns, Revision: revision}
+}
+
+func reign(epoch uint64, sinceMillis int64, first uint64) Reign {
+	return Reign{Epoch: epoch, SinceMillis: sinceMillis, First: first}
 }
