@@ -39,8 +39,9 @@ type Assignment struct {
 	// NextRevision is the group's first revision under a primary, from FormatUpkeep on. Whoever saw that
 	// revision earlier has seen a transaction that the group's disks have lost.
 	NextRevision uint64
-	// Lineage is a hash of all earlier primaries, from FormatTenants on. Two histories that have parted can get
-	// an equal assignment again. Its lineage still tells them apart when History has forgotten the difference.
+	// Lineage is a hash of the earlier primaries, from FormatTenants on. It reaches back to the last one that has none,
+	// such as that of a recovery. Two histories that have parted can get an equal assignment again.
+	// Its lineage still tells them apart when History has forgotten the difference.
 	Lineage uint64
 }
 

@@ -60,9 +60,11 @@ func TestADifferenceOutlastsWhatTheGroupRemembers(t *testing.T) {
 		t.Fatalf("the group remembers %+v", group.Reigns)
 	}
 
-	outvoted := timelineAfter(t, []int64{100, 250, 300})
-	if outvoted.Judge(group) != Keep || !outvoted.Contradicts(group) || !outvoted.PartsAtUnknownPlace(group) {
-		t.Errorf("%+v counts as the past of %+v", outvoted, group)
+	for _, own := range [][]int64{{100, 250, 300}, {150, 200, 300}} {
+		outvoted := timelineAfter(t, own)
+		if outvoted.Judge(group) != Keep || !outvoted.Contradicts(group) || !outvoted.PartsAtUnknownPlace(group) {
+			t.Errorf("%+v counts as the past of %+v", outvoted, group)
+		}
 	}
 	if behind := timelineAfter(t, times[:3]); behind.Judge(group) != Spare {
 		t.Errorf("%+v doesn't count as the past of %+v", behind, group)

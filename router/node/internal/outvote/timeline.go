@@ -26,7 +26,7 @@ type Reign struct {
 	Epoch       uint64 `json:"epoch"`
 	SinceMillis int64  `json:"since_ms"`
 	First       uint64 `json:"first"`
-	// Lineage makes two reigns differ if earlier ones did. It is 0 before format 9.
+	// Lineage makes two reigns differ if earlier ones did. It is 0 before format 9, and if a recovery began the reign.
 	Lineage uint64 `json:"lineage,omitempty"`
 }
 
@@ -116,8 +116,13 @@ func (t Timeline) HasForgotten(revision uint64) bool {
 	return first == 0 || revision+1 < first
 }
 
+// HasLineage reports whether the timeline's last reign covers the earlier ones.
+func (t Timeline) HasLineage() bool {
+	return len(t.Reigns) > 0 && t.Reigns[len(t.Reigns)-1].Lineage != 0
+}
+
 // Shares returns the last revision that two timelines have in common, or 0 if they don't tell.
-// Before format 9, it can't see a difference among reigns that one of them has forgotten.
+// Without lineages, it can't see a difference among reigns that one of them has forgotten.
 func (t Timeline) Shares(other Timeline) uint64 {
 	end := func(t Timeline, i int) uint64 {
 		if i+1 == len(t.Reigns) {

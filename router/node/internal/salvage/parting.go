@@ -48,13 +48,19 @@ func partingOf(former, present *rights, outvoted bool) parting {
 	shared := former.timeline.Shares(present.timeline)
 	timelinesPartEarlier := shared != 0 && shared < p.kept
 	if outvoted || timelinesPartEarlier {
-		p.cutAt(shared)
+		p.cutAt(shared) // also at 0, or else all later tokens would be revoked, even the admins'
 		p.isUnknown = p.seen == 0
+	}
+
+	// Without lineages, the timelines may have forgotten the very difference.
+	hasForgotten := former.timeline.HasForgotten(0) || present.timeline.HasForgotten(0)
+	if outvoted && hasForgotten && !former.timeline.Contradicts(present.timeline) && !former.timeline.HasLineage() {
+		p.isUnknown = true
 	}
 
 	// Two catalogs that were both recovered use the same epochs again, so their primaries prove nothing.
 	if !formerWasRecovered && former.timeline.PartsAtUnknownPlace(present.timeline) {
-		p.isUnknown = true // without a cut, because it is safer to revoke too much than nothing
+		p.isUnknown = true // without a cut, because the recovery limits what is revoked in error
 	}
 
 	// What was made before a primary's time has a revision before that primary's first one.

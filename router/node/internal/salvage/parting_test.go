@@ -35,10 +35,10 @@ func TestNothingCountsAsKeptIfCatalogsHavePartedSomewhere(t *testing.T) {
 		outvoted bool
 		kept     uint64
 	}{
-		"they have parted":       {group: rival},
-		"both were recovered":    {group: rival, theirs: map[int64]recovery{2: {revision: 40}}, kept: 40},
-		"a plain recovery":       {group: own, kept: 300},
-		"the copy also differed": {group: own, outvoted: true, kept: 300},
+		"they have parted":                {group: rival},
+		"both were recovered":             {group: rival, theirs: map[int64]recovery{2: {revision: 40}}, kept: 40},
+		"a plain recovery":                {group: own, kept: 300},
+		"the difference may be forgotten": {group: own, outvoted: true},
 	} {
 		former := &rights{
 			Catalog:    &catalog.Catalog{Revision: own.Revision},
@@ -63,6 +63,31 @@ func TestNothingCountsAsKeptIfCatalogsHavePartedSomewhere(t *testing.T) {
 		if lost, _ := lostRevocations(former, present, p); len(lost) != 1 {
 			t.Errorf("%s: got %+v, want that the token is revoked again", name, lost)
 		}
+	}
+}
+
+// The present role may be the later decision, so the former one could give rights back.
+func TestAnUnknownPartingChangesNoRole(t *testing.T) {
+	k := rowKey{"roles", "clerk"}
+	former := &rights{Catalog: &catalog.Catalog{}, rows: map[rowKey]right{k: {written: 20, document: "wide"}}}
+	present := &rights{Catalog: &catalog.Catalog{}, rows: map[rowKey]right{k: {written: 200, document: "narrow"}}}
+	p := parting{kept: 300, seen: 300, isUnknown: true}
+	if lost, _ := lostRevocations(former, present, p); len(lost) != 1 || lost[0].steps != nil {
+		t.Errorf("got %+v, want only a report", lost)
+	}
+	present.decisions = map[string]decision{"id": {action: "put role clerk", revision: 200}}
+	if lost, _ := lostRevocations(former, present, p); len(lost) != 0 {
+		t.Errorf("got %+v, although the role was applied", lost)
+	}
+}
+
+func TestAnOutvotedCatalogWithAnUnknownPartingRevokesNoLaterToken(t *testing.T) {
+	own, rival := rivals()
+	former := &rights{Catalog: &catalog.Catalog{Revision: own.Revision}, now: time.Unix(90, 0), timeline: own}
+	present := &rights{Catalog: &catalog.Catalog{}, timeline: rival, rows: map[rowKey]right{{"callers", "admin"}: {written: 55, made: time.Unix(50, 0)}}}
+	p := partingOf(former, present, true)
+	if lost, _ := lostRevocations(former, present, p); len(lost) > 0 || !p.isUnknown {
+		t.Errorf("got %+v and %+v, want only a warning", lost, p)
 	}
 }
 

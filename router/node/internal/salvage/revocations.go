@@ -158,6 +158,9 @@ func (s *search) remedyForRole(k rowKey) remedy {
 	if !stays {
 		return deletion(k, role+" is deleted again")
 	}
+	if s.isUnknown { // the present role may be the later one, and the narrower one
+		return remedy{what: role + " differs in the former catalog, and stays: check it"}
+	}
 	// Nothing can tell whether the former role is narrower, but it is the last decision.
 	// It keeps its version, so that a former catalog which has more can still change it.
 	set := step{"document": "params.document", "version": "params.version"}
@@ -173,7 +176,7 @@ func (s *search) remedyForRole(k rowKey) remedy {
 // overrule notes an action in s.overruled if an operator took it after the catalogs parted, and reports whether one did.
 func (s *search) overrule(action string) bool {
 	// An earlier action only seems new, because the former catalog's full audit log has forgotten it.
-	if s.latest[action] <= s.kept {
+	if s.latest[action] <= s.surelyKept() {
 		return false
 	}
 	s.overruled[action] = s.latest[action]
