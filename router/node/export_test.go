@@ -456,3 +456,10 @@ func (n *Node) SearchOutvoted(ctx context.Context, group string, lost repair.Out
 	_, err := n.repairer.SearchOutvoted(ctx, group, lost)
 	return err
 }
+
+// IsJudged reports whether a verdict covers the last revision of this node's copy.
+func (n *Node) IsJudged(group string) bool {
+	state := n.replicas.Get(group).State
+	last := state.Judged().Last
+	return last != nil && last.Revision == state.Position().Revision
+}

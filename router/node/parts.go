@@ -150,7 +150,7 @@ func (n *Node) wire() (err error) {
 	}
 	n.salvager = &salvage.Salvager{
 		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups,
-		Reconciler: n.reconciler, Guard: n.guard, Repairer: n.repairer,
+		Reconciler: n.reconciler, Guard: n.guard, Repairer: n.repairer, Ledger: n.reconciler,
 	}
 	n.mover = mover.New(mover.Deps{
 		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Placer: n.placer,

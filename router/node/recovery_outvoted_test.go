@@ -27,6 +27,7 @@ type absence struct {
 	t          *testing.T
 	n1, n2, n3 *member
 	late       atomic.Pointer[chan struct{}] // primaries answer only when it is closed
+	verifies   bool                          // each of the two histories ends with a verdict
 }
 
 func newAbsence(t *testing.T, format uint32, tunes ...func(*node.Config)) *absence {
@@ -94,6 +95,7 @@ func (a *absence) outvote(ahead uint64) {
 	a.n1.openAccount("lost")
 	a.n1.must("DELETE", "/v1/auth/tokens/leaver", "")
 	a.n1.hasAccount("lost")
+	a.endHistory(a.n1)
 	a.n2.crash()
 	terms := map[string]uint64{"bank": a.n1.Term("bank"), "system": a.n1.Term("system")}
 	a.n1.stop()
@@ -103,6 +105,14 @@ func (a *absence) outvote(ahead uint64) {
 		elect(group, terms[group]+ahead, a.n2, a.n3)
 	}
 	a.write(a.n3, "new", 15)
+	a.endHistory(a.n3)
+}
+
+func (a *absence) endHistory(at *member) {
+	if a.verifies {
+		awaits(a.t, "a verdict covers the bank", func() bool { return at.IsJudged("bank") })
+		at.openAccount("after-the-verdict-of-" + at.cfg.Name)
+	}
 }
 
 // write adds entries to the logs of the bank and the catalog.
@@ -293,6 +303,29 @@ func TestSlowAnOutvotedCopyIsKept(t *testing.T) {
 			awaits(t, "it is discarded", func() bool { return n1.aside() == nil })
 		})
 	}
+}
+
+// The copy last agreed with a majority that was outvoted with it. So that verdict doesn't tell what the group has.
+func TestSlowAnOutvotedCopyThatAVerdictFindsListsAllThatIsLost(t *testing.T) {
+	simulate(t, testAnOutvotedCopyThatAVerdictFindsListsAllThatIsLost)
+}
+
+func testAnOutvotedCopyThatAVerdictFindsListsAllThatIsLost(t *testing.T) {
+	a := newAbsence(t, engine.NewestFormat, uncompacted, func(cfg *node.Config) { cfg.CheckEvery = time.Second })
+	a.verifies = true
+	a.outvote(0)
+	a.n1.remove("runs.json") // or else it would stop n2 as an old copy
+	a.followAtOnce()
+	a.n1.start()
+	a.n3.awaitAside("bank on n1")
+	a.n3.equalCopies(3)
+	a.n3.answerHas("", "/v1/salvage/bank", "open-lost")
+
+	a.n1.stop()
+	elect("bank", a.n3.Term("bank")+engine.AssignmentsKept+2, a.n2, a.n3)
+	a.n1.start()
+	a.n3.awaitAside("bank on n1")
+	a.n3.answerHas("", "/v1/salvage/bank", "open-lost") // although the timelines no longer tell
 }
 
 func TestSlowAHealthyCopyThatWasAwayIsNotKept(t *testing.T) {

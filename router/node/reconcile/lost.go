@@ -164,6 +164,11 @@ func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
 	return rc.advance(ctx, ro, former.Facts{Stage: former.Completing, Shard: l.Shard, Incomplete: r})
 }
 
+// RecordParting records that a listed copy has a history of its own after a revision.
+func (rc *Reconciler) RecordParting(id string, equal uint64) error {
+	return rc.changeLedger(func(l former.Ledger) former.Ledger { return l.WithParting(id, equal) })
+}
+
 // DropLost is DropCopy for a whole shard.
 func (rc *Reconciler) DropLost(ctx context.Context, shard uint64) error {
 	return rc.DropCopy(ctx, LostCopy{Shard: shard})

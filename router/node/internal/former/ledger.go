@@ -149,6 +149,21 @@ func (l Ledger) WithDropping(id string) Ledger {
 	return l
 }
 
+// WithParting returns the ledger in which a listed copy has a history of its own after a revision. It is then never Redundant.
+func (l Ledger) WithParting(id string, equal uint64) Ledger {
+	l.Copies = slices.Clone(l.Copies)
+	for i, c := range l.Copies {
+		if c.State != Lost || c.ID() != id {
+			continue
+		}
+		l.Copies[i].Equal = min(c.Equal, equal)
+		if c.Cause == Redundant {
+			l.Copies[i].Cause = Diverged
+		}
+	}
+	return l
+}
+
 // WithDiverged returns the ledger that lists the replica which some evidence is against.
 func (l Ledger) WithDiverged(e *datadir.Evidence) Ledger {
 	r := datadir.ReplicaID{Shard: e.Shard, Replica: e.Replica}

@@ -56,12 +56,17 @@ type searchFailure struct {
 	pause  time.Duration
 }
 
-// awaitsSearch reports whether a copy's group has yet to look for lost parts. Any copy may have been outvoted before it was set aside.
+// awaitsSearch reports whether a copy's group has yet to look for lost parts, or to confirm its evidence.
+// Any copy may have been outvoted before it was set aside.
 func (s *Salvager) awaitsSearch(cat *catalog.Catalog, h *heldCopy) bool {
 	g, lives := cat.Group(h.Group)
-	hasOthers := lives && len(cat.Groups) > 1
 	isReadable := h.timeline.Load() != nil
-	return s.Repairer != nil && hasOthers && isReadable && h.search.doneIn.Load() != g.Shard
+	hasWork := s.mayHaveParts(cat) || h.awaitsConfirmation()
+	return lives && hasWork && isReadable && h.search.doneIn.Load() != g.Shard
+}
+
+func (s *Salvager) mayHaveParts(cat *catalog.Catalog) bool {
+	return s.Repairer != nil && len(cat.Groups) > 1
 }
 
 // searchParts begins the searches for the copies of one id, and reports whether all have ended.
@@ -103,6 +108,12 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	group := s.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)
 	if group.Reigns == nil {
 		return errors.New("the group's primary doesn't answer")
+	}
+	if err := s.confirmEqual(h, group); err != nil {
+		return err
+	}
+	if !s.mayHaveParts(cat) {
+		return nil
 	}
 	own := h.timeline.Load()
 	shared := own.Shares(group)

@@ -30,6 +30,7 @@ type Salvager struct {
 	Reconciler Reconciler
 	Guard      Guard
 	Repairer   Repairer // nil in the deprecated site.Salvager
+	Ledger     Ledger   // likewise
 
 	mu sync.Mutex
 	// held has the latest copy of each id. Only Run adds to it, and only drop takes from it.
@@ -80,6 +81,11 @@ type Reconciler interface {
 	DropLost(ctx context.Context, shard uint64) error
 	IsCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool
 	LostCopies(era uint64) (found []reconcile.LostCopy, complete bool, err error)
+}
+
+// Ledger is implemented by reconcile.Reconciler.
+type Ledger interface {
+	RecordParting(id string, equal uint64) error
 }
 
 // Guard is implemented by outvote.Guard.

@@ -84,6 +84,9 @@ func (h *heldCopy) needed() []*heldCopy {
 
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
+	if h.Redundant && h.parted.Load() != nil {
+		return false // it is not one sample too many, but has a history of its own
+	}
 	found := h.found.Load()
 	kept, known := h.kept(cat)
 	return h.Entry().IsNeedless(former.Contents{Whole: found.isWhole(), Last: found.last, Continued: known, Kept: kept})
@@ -144,11 +147,14 @@ func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, late
 	shares := true
 	for _, h := range latest.all {
 		own := h.timeline.Load()
-		if own == nil || own.Revision == 0 || h.Redundant {
+		if own == nil || own.Revision == 0 {
 			continue
 		}
 		if group.Reigns == nil {
 			group = s.timelineOf(ctx, cat, h.Group)
+		}
+		if h.Redundant && !own.Contradicts(group) {
+			continue
 		}
 		if group.Reigns == nil {
 			return false
@@ -158,6 +164,7 @@ func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, late
 			h.parted.Store(&shared)
 			h.spare.Store(false)
 			shares = false
+			s.keepIfRedundant(h, shared)
 		}
 	}
 	return shares
@@ -166,12 +173,16 @@ func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, late
 // lowerKept asks the group where its history parts from a copy's. That is before the plan's revision if the source was a
 // replaced copy, which had executed entries that were never committed.
 func (s *Salvager) lowerKept(ctx context.Context, h *heldCopy) {
-	if h.Single || h.Group == catalog.SystemGroup {
-		return // the plan has no say there
+	if h.Group == catalog.SystemGroup {
+		return // its comparison tells
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StatusWait) // the list is needed most when the group is down
 	defer cancel()
 	cat := s.Catalog.Current()
+	if h.Single {
+		s.askToConfirm(ctx, cat, h)
+		return
+	}
 	if _, isContinued := h.kept(cat); isContinued {
 		h.partFrom(s.timelineOf(ctx, cat, h.Group), cat)
 	}

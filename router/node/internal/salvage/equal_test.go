@@ -1,0 +1,106 @@
+package salvage
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/outvote"
+	"lockstep/router/node/reconcile"
+	"lockstep/router/node/replica"
+)
+
+type ledgerFunc func(equal uint64) error
+
+func (f ledgerFunc) RecordParting(_ string, equal uint64) error { return f(equal) }
+
+// quarantined returns a copy with revisions up to 50, which last agreed with a majority at 45.
+func quarantined() *heldCopy {
+	h := &heldCopy{LostCopy: reconcile.LostCopy{Group: "bank", Shard: 2, Data: 1, Single: true, Differed: true, Equal: 45}}
+	h.all = []*heldCopy{h}
+	h.found.Store(&condition{last: 50})
+	h.timeline.Store(new(timelineFrom(1, 4, 1)))
+	return h
+}
+
+// partedAfter30 returns a timeline that differs from that of quarantined after revision 30.
+func partedAfter30() outvote.Timeline {
+	group := timelineFrom(1, 5, 1)
+	group.Reigns[2].SinceMillis = 2
+	return group
+}
+
+func TestTheGroupConfirmsOrCorrectsEvidence(t *testing.T) {
+	for name, tt := range map[string]struct {
+		group       outvote.Timeline
+		kept        uint64
+		isConfirmed bool
+	}{
+		"only its rows differ":    {timelineFrom(1, 5, 1), 45, true},
+		"it was outvoted":         {partedAfter30(), 30, true},
+		"it has parted somewhere": {timelineFrom(3, 5, 2), 0, true},
+		"the primary lags":        {timelineFrom(1, 2, 1), 45, false},
+		"the group has forgotten": {timelineFrom(100, engine.AssignmentsKept, 1), 45, false},
+		"no answer":               {outvote.Timeline{}, 45, false},
+	} {
+		h := quarantined()
+		recorded := h.Equal
+		s := &Salvager{Ledger: ledgerFunc(func(equal uint64) error {
+			recorded = equal
+			return nil
+		})}
+		err := s.confirmEqual(h, tt.group)
+		kept, _ := h.kept(&catalog.Catalog{})
+		if err != nil || kept != tt.kept || recorded != tt.kept || h.awaitsConfirmation() == tt.isConfirmed {
+			t.Errorf("%s: kept %d, recorded %d, awaits %t, error %v", name, kept, recorded, h.awaitsConfirmation(), err)
+		}
+	}
+}
+
+func TestACorrectionThatIsNotRecordedIsRepeated(t *testing.T) {
+	h, full := quarantined(), errors.New("the disk is full")
+	s := &Salvager{Ledger: ledgerFunc(func(uint64) error { return full })}
+	err := s.confirmEqual(h, partedAfter30())
+	if kept, _ := h.kept(&catalog.Catalog{}); kept != 30 || !errors.Is(err, full) || !h.awaitsConfirmation() {
+		t.Errorf("kept %d, awaits %t, error %v", kept, h.awaitsConfirmation(), err)
+	}
+}
+
+// remoteGroup is a group without a copy on this node.
+type remoteGroup struct {
+	Replicas
+	timeline outvote.Timeline
+}
+
+func (remoteGroup) Get(string) *replica.Replica { return nil }
+
+func (g remoteGroup) TimelineOfPrimary(context.Context, *catalog.Catalog, string, uint64) outvote.Timeline {
+	return g.timeline
+}
+
+func TestAnOutvotedCopyIsNeverOneSampleTooMany(t *testing.T) {
+	for name, tt := range map[string]struct {
+		group   outvote.Timeline
+		isSpare bool
+	}{
+		"only its rows differ": {timelineFrom(1, 5, 1), true},
+		"the group is deleted": {outvote.Timeline{}, true},
+		"it was outvoted":      {partedAfter30(), false},
+	} {
+		h, group, cat := quarantined(), remoteGroup{timeline: tt.group}, &catalog.Catalog{}
+		h.Redundant = true
+		isRecorded := false
+		s := &Salvager{Replicas: group, Guard: group, Ledger: ledgerFunc(func(uint64) error {
+			isRecorded = true
+			return nil
+		})}
+		if shares := s.sharesHistory(t.Context(), cat, h); shares != tt.isSpare || h.isSpare(cat) != tt.isSpare {
+			t.Errorf("%s: shares the history %t, is a spare %t", name, shares, h.isSpare(cat))
+		}
+		if isRecorded == tt.isSpare {
+			t.Errorf("%s: that a parting is recorded is %t", name, isRecorded)
+		}
+	}
+}
