@@ -319,13 +319,16 @@ func testAnOutvotedCopyThatAVerdictFindsListsAllThatIsLost(t *testing.T) {
 	a.n1.start()
 	a.n3.awaitAside("bank on n1")
 	a.n3.equalCopies(3)
-	a.n3.answerHas("", "/v1/salvage/bank", "open-lost")
+	a.n3.answerHas("", "/v1/salvage", `"cause":"divergence","failover":0,"kept_revision":2,`) // without a request for that copy
 
 	a.n1.stop()
 	elect("bank", a.n3.Term("bank")+engine.AssignmentsKept+2, a.n2, a.n3)
 	a.n1.start()
 	a.n3.awaitAside("bank on n1")
-	a.n3.answerHas("", "/v1/salvage/bank", "open-lost") // although the timelines no longer tell
+	lost := lostIDs(a.n3.salvage("GET", "bank")) // the timelines no longer tell
+	if !strings.Contains(lost, "open-lost") || strings.Contains(lost, "open-kept") {
+		t.Errorf("the list has %s", lost)
+	}
 }
 
 func TestSlowAHealthyCopyThatWasAwayIsNotKept(t *testing.T) {

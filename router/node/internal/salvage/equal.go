@@ -3,6 +3,7 @@ package salvage
 import (
 	"context"
 
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/internal/outvote"
 )
@@ -11,8 +12,8 @@ import (
 // names the last checkpoint at which it agreed with a majority. But that majority may have been outvoted with it.
 // So each quarantined copy is compared with its group's timeline, which shows where the histories part.
 
-const unconfirmedNote = "the group can't confirm that it has the revisions up to %d: if a node was started from an old snapshot, " +
-	"earlier transactions may be lost too, so ask again when the group has a primary, or compare a fork with the group"
+const unconfirmedNote = "the group has not confirmed that it has this copy's revisions up to %d: if a node was started from an old snapshot, " +
+	"some of those may be lost too, so compare a fork with the group"
 
 // awaitsConfirmation reports whether a copy's evidence may name too late a revision.
 func (h *heldCopy) awaitsConfirmation() bool {
@@ -20,9 +21,17 @@ func (h *heldCopy) awaitsConfirmation() bool {
 	return h.Entry().IsQuarantined() && h.Equal > 0 && isReadable && !h.isConfirmed.Load()
 }
 
+// addConfirmationNote says if the list may begin too late.
+func addConfirmationNote(page *api.Salvage, cat *catalog.Catalog, h *heldCopy) {
+	_, groupLives := cat.Continuing(h.Shard)
+	if groupLives && h.awaitsConfirmation() && h.parted.Load() == nil {
+		addNote(page, unconfirmedNote, page.From.Kept)
+	}
+}
+
 // askToConfirm is confirmEqual for a request, which goes on without an answer.
 func (s *Salvager) askToConfirm(ctx context.Context, cat *catalog.Catalog, h *heldCopy) {
-	g, lives := cat.Group(h.Group)
+	g, lives := cat.Continuing(h.Shard)
 	if lives && h.awaitsConfirmation() {
 		_ = s.confirmEqual(h, s.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)) // the search repeats a failed record
 	}

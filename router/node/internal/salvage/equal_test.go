@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/replica"
 )
+
+var withBank = &catalog.Catalog{Groups: []catalog.Group{{Name: "bank", Shard: 2}}}
 
 type ledgerFunc func(equal uint64) error
 
@@ -56,6 +59,10 @@ func TestTheGroupConfirmsOrCorrectsEvidence(t *testing.T) {
 		if err != nil || kept != tt.kept || recorded != tt.kept || h.awaitsConfirmation() == tt.isConfirmed {
 			t.Errorf("%s: kept %d, recorded %d, awaits %t, error %v", name, kept, recorded, h.awaitsConfirmation(), err)
 		}
+		var page api.Salvage
+		if addConfirmationNote(&page, withBank, h); (len(page.Notes) == 0) != tt.isConfirmed {
+			t.Errorf("%s: the notes are %q", name, page.Notes)
+		}
 	}
 }
 
@@ -82,25 +89,37 @@ func (g remoteGroup) TimelineOfPrimary(context.Context, *catalog.Catalog, string
 
 func TestAnOutvotedCopyIsNeverOneSampleTooMany(t *testing.T) {
 	for name, tt := range map[string]struct {
-		group   outvote.Timeline
-		isSpare bool
+		cat           *catalog.Catalog
+		group         outvote.Timeline
+		goes, isSpare bool
 	}{
-		"only its rows differ": {timelineFrom(1, 5, 1), true},
-		"the group is deleted": {outvote.Timeline{}, true},
-		"it was outvoted":      {partedAfter30(), false},
+		"only its rows differ": {withBank, timelineFrom(1, 5, 1), true, true},
+		"the group is deleted": {&catalog.Catalog{}, outvote.Timeline{}, true, true},
+		"the group is silent":  {withBank, outvote.Timeline{}, false, true},
+		"it was outvoted":      {withBank, partedAfter30(), false, false},
 	} {
-		h, group, cat := quarantined(), remoteGroup{timeline: tt.group}, &catalog.Catalog{}
+		h, group, cat := quarantined(), remoteGroup{timeline: tt.group}, tt.cat
 		h.Redundant = true
 		isRecorded := false
 		s := &Salvager{Replicas: group, Guard: group, Ledger: ledgerFunc(func(uint64) error {
 			isRecorded = true
 			return nil
 		})}
-		if shares := s.sharesHistory(t.Context(), cat, h); shares != tt.isSpare || h.isSpare(cat) != tt.isSpare {
+		if shares := s.sharesHistory(t.Context(), cat, h); shares != tt.goes || h.isSpare(cat) != tt.isSpare {
 			t.Errorf("%s: shares the history %t, is a spare %t", name, shares, h.isSpare(cat))
 		}
 		if isRecorded == tt.isSpare {
 			t.Errorf("%s: that a parting is recorded is %t", name, isRecorded)
+		}
+	}
+}
+
+func TestALaterRecoveryLowersWhatAQuarantinedCopyHasKept(t *testing.T) {
+	for planned, want := range map[uint64]uint64{40: 40, 60: 45} {
+		h := quarantined()
+		h.Shard = 7
+		if kept, known := h.kept(keeping{revision: planned}.Current()); kept != want || !known {
+			t.Errorf("after a recovery at revision %d: got %d, want %d", planned, kept, want)
 		}
 	}
 }

@@ -33,10 +33,7 @@ func (s *Salvager) readPage(ctx context.Context, h *heldCopy, spec api.SalvageSp
 	if h.Differed {
 		addNote(&page, differedNote)
 	}
-	_, groupLives := s.Catalog.Current().Group(h.Group)
-	if groupLives && h.awaitsConfirmation() && h.parted.Load() == nil {
-		addNote(&page, unconfirmedNote, page.From.Kept)
-	}
+	addConfirmationNote(&page, s.Catalog.Current(), h)
 	s.addSearchNote(&page, h)
 	// An outvoted copy can execute the end of its group's log before it is stopped, so not all its later transactions are lost.
 	mayShareAny := h.Differed || h.partsAtUnknownPlace()

@@ -75,9 +75,10 @@ func TestAnUnknownPartingChangesNoRole(t *testing.T) {
 	if lost, _ := lostRevocations(former, present, p); len(lost) != 1 || lost[0].steps != nil {
 		t.Errorf("got %+v, want only a report", lost)
 	}
+	delete(former.rows, k)
 	present.decisions = map[string]decision{"id": {action: "put role clerk", revision: 200}}
-	if lost, _ := lostRevocations(former, present, p); len(lost) != 0 {
-		t.Errorf("got %+v, although the role was applied", lost)
+	if lost, _ := lostRevocations(former, present, p); len(lost) != 1 || lost[0].steps == nil {
+		t.Errorf("got %+v, want that a deletion is repeated", lost)
 	}
 }
 

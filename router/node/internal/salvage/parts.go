@@ -65,6 +65,12 @@ func (s *Salvager) awaitsSearch(cat *catalog.Catalog, h *heldCopy) bool {
 	return lives && hasWork && isReadable && h.search.doneIn.Load() != g.Shard
 }
 
+// awaitsParts reports whether a search may yet find lost parts in a copy.
+func (s *Salvager) awaitsParts(h *heldCopy) bool {
+	cat := s.Catalog.Current()
+	return s.mayHaveParts(cat) && s.awaitsSearch(cat, h)
+}
+
 func (s *Salvager) mayHaveParts(cat *catalog.Catalog) bool {
 	return s.Repairer != nil && len(cat.Groups) > 1
 }
@@ -167,7 +173,7 @@ func (s *Salvager) awaitSearch(ctx context.Context, latest *heldCopy) error {
 // checkSearched refuses to discard the copies of one id while only they can name a lost part.
 func (s *Salvager) checkSearched(latest *heldCopy) error {
 	for _, h := range latest.all {
-		if !h.found.Load().hasParts || !s.awaitsSearch(s.Catalog.Current(), h) {
+		if !h.found.Load().hasParts || !s.awaitsParts(h) {
 			continue
 		}
 		advice := "try again"
@@ -189,7 +195,7 @@ func (s *Salvager) checkSearched(latest *heldCopy) error {
 func (s *Salvager) addSearchNote(page *api.Salvage, h *heldCopy) {
 	switch {
 	case !h.found.Load().hasParts:
-	case s.awaitsSearch(s.Catalog.Current(), h):
+	case s.awaitsParts(h):
 		addNote(page, unsearchedNote)
 	default:
 		if h.search.isUnknown.Load() {

@@ -176,7 +176,7 @@ func (s *search) remedyForRole(k rowKey) remedy {
 // overrule notes an action in s.overruled if an operator took it after the catalogs parted, and reports whether one did.
 func (s *search) overrule(action string) bool {
 	// An earlier action only seems new, because the former catalog's full audit log has forgotten it.
-	if s.latest[action] <= s.surelyKept() {
+	if s.latest[action] <= s.kept {
 		return false
 	}
 	s.overruled[action] = s.latest[action]

@@ -99,7 +99,7 @@ func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
 	switch {
 	case parted == nil:
 		return revision, known
-	case known && !h.Single: // a later recovery may have kept less
+	case known: // a later recovery may have kept less
 		return min(*parted, revision), true
 	}
 	return *parted, true
@@ -116,11 +116,15 @@ func (h *heldCopy) keptByRecord(cat *catalog.Catalog) (revision uint64, known bo
 	if c := h.compared.Load(); c != nil {
 		return c.surelyKept(), c.continued || h.Single
 	}
-	if h.Single {
-		return h.Equal, true
-	}
 	g, _ := cat.Group(h.Group)
-	return cat.KeptAtLeast(g, h.Shard)
+	planned, isRebuilt := cat.KeptAtLeast(g, h.Shard)
+	switch {
+	case !h.Single:
+		return planned, isRebuilt
+	case isRebuilt:
+		return min(h.Equal, planned), true
+	}
+	return h.Equal, true
 }
 
 // isCopied reports whether a rebuilt group would survive the loss of its source: this node's replica is
@@ -147,17 +151,18 @@ func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, late
 	shares := true
 	for _, h := range latest.all {
 		own := h.timeline.Load()
-		if own == nil || own.Revision == 0 {
+		_, groupLives := cat.Continuing(h.Shard)
+		if own == nil || own.Revision == 0 || h.Redundant && !groupLives {
 			continue
 		}
 		if group.Reigns == nil {
 			group = s.timelineOf(ctx, cat, h.Group)
 		}
-		if h.Redundant && !own.Contradicts(group) {
-			continue
-		}
 		if group.Reigns == nil {
 			return false
+		}
+		if h.Redundant && !own.Contradicts(group) {
+			continue
 		}
 		shared := own.Shares(group)
 		if shared < own.Revision {
