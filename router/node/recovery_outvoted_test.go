@@ -325,9 +325,9 @@ func testAnOutvotedCopyThatAVerdictFindsListsAllThatIsLost(t *testing.T) {
 	elect("bank", a.n3.Term("bank")+engine.AssignmentsKept+2, a.n2, a.n3)
 	a.n1.start()
 	a.n3.awaitAside("bank on n1")
-	lost := lostIDs(a.n3.salvage("GET", "bank")) // the timelines no longer tell
-	if !strings.Contains(lost, "open-lost") || strings.Contains(lost, "open-kept") {
-		t.Errorf("the list has %s", lost)
+	page := a.n3.salvage("GET", "bank") // the timelines no longer tell
+	if page.From.Kept != 2 || !strings.Contains(lostIDs(page), "open-lost") {
+		t.Errorf("the answer is %+v", page)
 	}
 }
 

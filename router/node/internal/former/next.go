@@ -66,7 +66,7 @@ import (
 //
 //  1. Unreadable: a copy that wrote what the majority wrote, and then became unreadable, is deleted.
 //  2. Samples: a copy that a majority has rejected is deleted if maxSamples others of its shard are kept.
-//     In both cases a copy stays if its timeline contradicts the group's.
+//     In both cases a copy stays if its timeline contradicts the group's, or if a recovery has kept less than it has.
 //  3. Unknown commits: a Doubted copy is judged by what it knew to be committed, because any log may end in entries that
 //     never were. It may not have learned of its last commits. Package outvote says how long that lasts.
 //  4. Early formats: before format 8, a primary's silence counts as agreement, because an earlier release never answers.

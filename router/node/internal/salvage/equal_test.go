@@ -121,5 +121,13 @@ func TestALaterRecoveryLowersWhatAQuarantinedCopyHasKept(t *testing.T) {
 		if kept, known := h.kept(keeping{revision: planned}.Current()); kept != want || !known {
 			t.Errorf("after a recovery at revision %d: got %d, want %d", planned, kept, want)
 		}
+		h.Redundant = true
+		if isSpare := h.isSpare(keeping{revision: planned}.Current()); isSpare != (planned == 60) {
+			t.Errorf("after a recovery at revision %d: that a sample is a spare is %t", planned, isSpare)
+		}
+		h.parted.Store(new(uint64(42)))
+		if kept, _ := h.kept(keeping{revision: planned}.Current()); kept != min(planned, 42) {
+			t.Errorf("after a recovery at revision %d and a parting at 42: got %d", planned, kept)
+		}
 	}
 }

@@ -75,10 +75,21 @@ func TestAnUnknownPartingChangesNoRole(t *testing.T) {
 	if lost, _ := lostRevocations(former, present, p); len(lost) != 1 || lost[0].steps != nil {
 		t.Errorf("got %+v, want only a report", lost)
 	}
-	delete(former.rows, k)
-	present.decisions = map[string]decision{"id": {action: "put role clerk", revision: 200}}
-	if lost, _ := lostRevocations(former, present, p); len(lost) != 1 || lost[0].steps == nil {
-		t.Errorf("got %+v, want that a deletion is repeated", lost)
+}
+
+// The former catalog lacks a role. Its audit log tells whether it can have forgotten the role's creation.
+func TestAnUnknownPartingDeletesOnlyARoleThatMayBeOld(t *testing.T) {
+	for oldestAction, isDeleted := range map[uint64]bool{10: false, 250: true} {
+		former := &rights{Catalog: &catalog.Catalog{}, decisions: map[string]decision{"theirs": {action: "put task a", revision: oldestAction}}}
+		present := &rights{
+			Catalog:   &catalog.Catalog{},
+			rows:      map[rowKey]right{{"roles", "clerk"}: {written: 200}},
+			decisions: map[string]decision{"ours": {action: "put role clerk", revision: 200}},
+		}
+		lost, _ := lostRevocations(former, present, parting{kept: 300, seen: 300, isUnknown: true})
+		if (len(lost) == 1) != isDeleted {
+			t.Errorf("with an audit log from revision %d: got %+v", oldestAction, lost)
+		}
 	}
 }
 

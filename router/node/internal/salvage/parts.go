@@ -115,8 +115,10 @@ func (s *Salvager) search(ctx context.Context, cat *catalog.Catalog, g catalog.G
 	if group.Reigns == nil {
 		return errors.New("the group's primary doesn't answer")
 	}
-	if err := s.confirmEqual(h, group); err != nil {
-		return err
+	if _, isSameGroup := cat.Continuing(h.Shard); isSameGroup { // and not a later one with its name
+		if err := s.confirmEqual(h, group); err != nil {
+			return err
+		}
 	}
 	if !s.mayHaveParts(cat) {
 		return nil

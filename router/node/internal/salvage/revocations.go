@@ -176,11 +176,22 @@ func (s *search) remedyForRole(k rowKey) remedy {
 // overrule notes an action in s.overruled if an operator took it after the catalogs parted, and reports whether one did.
 func (s *search) overrule(action string) bool {
 	// An earlier action only seems new, because the former catalog's full audit log has forgotten it.
-	if s.latest[action] <= s.kept {
+	if s.latest[action] <= s.lastOldAction() {
 		return false
 	}
 	s.overruled[action] = s.latest[action]
 	return true
+}
+
+// lastOldAction returns the revision up to which an action may be from before the catalogs parted, although the former one lacks it.
+func (s *search) lastOldAction() uint64 {
+	last := s.kept
+	if s.isUnknown {
+		for _, d := range s.former.decisions {
+			last = min(last, d.revision) // its audit log has forgotten nothing after that
+		}
+	}
+	return last
 }
 
 // isGrantedAnew reports whether a token or task has a role that it got after the catalogs parted.

@@ -84,10 +84,13 @@ func (h *heldCopy) needed() []*heldCopy {
 
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
-	if h.Redundant && h.parted.Load() != nil {
-		return false // it is not one sample too many, but has a history of its own
-	}
 	found := h.found.Load()
+	g, _ := cat.Group(h.Group)
+	planned, isRebuilt := cat.KeptAtLeast(g, h.Shard)
+	mayHaveMore := h.parted.Load() != nil || isRebuilt && planned < found.last
+	if h.Redundant && mayHaveMore {
+		return false // it is not just one sample too many
+	}
 	kept, known := h.kept(cat)
 	return h.Entry().IsNeedless(former.Contents{Whole: found.isWhole(), Last: found.last, Continued: known, Kept: kept})
 }
