@@ -59,13 +59,27 @@ func (s *Salvager) confirmEqual(h *heldCopy, group outvote.Timeline) error {
 	return nil
 }
 
+// keepIfAheadOfRecovery keeps a Redundant copy that may have more than a later recovery has kept.
+func (s *Salvager) keepIfAheadOfRecovery(cat *catalog.Catalog, h *heldCopy) {
+	if !h.Redundant || h.parted.Load() != nil {
+		return
+	}
+	g, _ := cat.Group(h.Group)
+	planned, isRebuilt := cat.KeptAtLeast(g, h.Shard)
+	found := h.found.Load()
+	if isRebuilt && (!found.isWhole() || found.last > planned) {
+		h.parted.Store(&planned)
+		s.keepIfRedundant(h, planned)
+	}
+}
+
 // keepIfRedundant makes a copy with a history of its own stay after a restart too. If that fails, the next start compares it again.
 func (s *Salvager) keepIfRedundant(h *heldCopy, shared uint64) {
 	if !h.Redundant {
 		return
 	}
 	if err := s.recordParting(h, shared); err != nil {
-		s.Self.Log.Warn("a set-aside copy was outvoted, and that can't be recorded: salvage it soon", "group", h.Group, "id", h.ID(), "error", err)
+		s.Self.Log.Warn("a set-aside copy may have more than its group, and that can't be recorded: salvage it soon", "group", h.Group, "id", h.ID(), "error", err)
 	}
 }
 

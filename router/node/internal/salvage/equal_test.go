@@ -121,13 +121,33 @@ func TestALaterRecoveryLowersWhatAQuarantinedCopyHasKept(t *testing.T) {
 		if kept, known := h.kept(keeping{revision: planned}.Current()); kept != want || !known {
 			t.Errorf("after a recovery at revision %d: got %d, want %d", planned, kept, want)
 		}
-		h.Redundant = true
-		if isSpare := h.isSpare(keeping{revision: planned}.Current()); isSpare != (planned == 60) {
-			t.Errorf("after a recovery at revision %d: that a sample is a spare is %t", planned, isSpare)
-		}
 		h.parted.Store(new(uint64(42)))
 		if kept, _ := h.kept(keeping{revision: planned}.Current()); kept != min(planned, 42) {
 			t.Errorf("after a recovery at revision %d and a parting at 42: got %d", planned, kept)
+		}
+	}
+}
+
+func TestASampleStaysIfARecoveryMayHaveKeptLess(t *testing.T) {
+	for name, tt := range map[string]struct {
+		found condition
+		stays bool
+	}{
+		"it has more":      {condition{last: 50}, true},
+		"it has no more":   {condition{last: 40}, false},
+		"it can't be read": {condition{broken: "damaged"}, true},
+	} {
+		h, isRecorded := quarantined(), false
+		h.Shard, h.Redundant = 7, true
+		h.found.Store(&tt.found)
+		s := &Salvager{Ledger: ledgerFunc(func(uint64) error {
+			isRecorded = true
+			return nil
+		})}
+		s.keepIfAheadOfRecovery(keeping{revision: 40}.Current(), h)
+		groupIsDeleted := &catalog.Catalog{}
+		if isSpare := h.isSpare(groupIsDeleted); isSpare == tt.stays || isRecorded != tt.stays {
+			t.Errorf("%s: is a spare %t, is recorded %t", name, isSpare, isRecorded)
 		}
 	}
 }

@@ -65,8 +65,12 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation, ove
 // newDecisions returns the last revision of each action that only the present catalog knows.
 func newDecisions(former, present *rights) map[string]uint64 {
 	latest := map[string]uint64{}
+	known := map[decision]bool{}
+	for _, d := range former.decisions {
+		known[decision{action: d.action, revision: d.revision}] = true
+	}
 	for action, revision := range present.remembered {
-		if revision != former.remembered[action] {
+		if revision != former.remembered[action] && !known[decision{action: action, revision: revision}] {
 			latest[action] = revision
 		}
 	}

@@ -73,3 +73,11 @@ func TestAnActionFromBeforeTheLossIsNoNewDecision(t *testing.T) {
 		}
 	}
 }
+
+func TestARememberedActionThatTheFormerCatalogKnowsIsNoNewDecision(t *testing.T) {
+	former := &rights{decisions: map[string]decision{"id": {action: "put role clerk", revision: 200}}}
+	present := &rights{remembered: map[string]uint64{"put role clerk": 200, "put task a": 210}}
+	if got := newDecisions(former, present); len(got) != 1 || got["put task a"] != 210 {
+		t.Errorf("got %v", got)
+	}
+}

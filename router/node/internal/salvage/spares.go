@@ -69,6 +69,7 @@ func (s *Salvager) review(ctx context.Context, cat *catalog.Catalog, latest *hel
 	}
 	// This is decided anew each time, because a later recovery may keep less.
 	for _, h := range latest.all {
+		s.keepIfAheadOfRecovery(cat, h)
 		h.spare.Store(h.isSpare(cat))
 	}
 	r.Needless = len(latest.needed()) == 0
@@ -84,13 +85,10 @@ func (h *heldCopy) needed() []*heldCopy {
 
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
-	found := h.found.Load()
-	g, _ := cat.Group(h.Group)
-	planned, isRebuilt := cat.KeptAtLeast(g, h.Shard)
-	mayHaveMore := h.parted.Load() != nil || isRebuilt && planned < found.last
-	if h.Redundant && mayHaveMore {
+	if h.Redundant && h.parted.Load() != nil {
 		return false // it is not just one sample too many
 	}
+	found := h.found.Load()
 	kept, known := h.kept(cat)
 	return h.Entry().IsNeedless(former.Contents{Whole: found.isWhole(), Last: found.last, Continued: known, Kept: kept})
 }
