@@ -42,7 +42,7 @@ type search struct {
 // token, role or task. Each result ends its own cause, so the search can be repeated after a crash.
 // overruled has the revisions of the actions that have decided anew without writing a row.
 func lostRevocations(former, present *rights, p parting) (lost []revocation, overruled map[string]uint64) {
-	s := search{former: former, present: present, parting: p, latest: newDecisions(former, present), overruled: map[string]uint64{}}
+	s := search{former: former, present: present, parting: p, latest: newDecisions(former, present, p), overruled: map[string]uint64{}}
 	for _, k := range present.revocableRows() {
 		now := present.rows[k]
 		if !p.hasSeen(k, now) {
@@ -63,11 +63,13 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation, ove
 }
 
 // newDecisions returns the last revision of each action that only the present catalog knows.
-func newDecisions(former, present *rights) map[string]uint64 {
+func newDecisions(former, present *rights, p parting) map[string]uint64 {
 	latest := map[string]uint64{}
 	known := map[decision]bool{}
-	for _, d := range former.decisions {
-		known[decision{action: d.action, revision: d.revision}] = true
+	if p.isUnknown { // or else the revision tells which actions both have
+		for _, d := range former.decisions {
+			known[decision{action: d.action, revision: d.revision}] = true
+		}
 	}
 	for action, revision := range present.remembered {
 		if revision != former.remembered[action] && !known[decision{action: action, revision: revision}] {

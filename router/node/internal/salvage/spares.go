@@ -85,7 +85,7 @@ func (h *heldCopy) needed() []*heldCopy {
 
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
-	if h.Redundant && h.parted.Load() != nil {
+	if h.Redundant && (h.parted.Load() != nil || h.isAhead.Load()) {
 		return false // it is not just one sample too many
 	}
 	found := h.found.Load()
