@@ -61,14 +61,14 @@ func (s *Salvager) confirmEqual(h *heldCopy, group outvote.Timeline) error {
 
 // keepIfAheadOfRecovery keeps a Redundant copy that may have more than a later recovery has kept.
 func (s *Salvager) keepIfAheadOfRecovery(cat *catalog.Catalog, h *heldCopy) {
-	if !h.Redundant || h.isAhead.Load() {
+	if !h.Redundant || h.aheadOf.Load() != nil {
 		return
 	}
 	g, _ := cat.Group(h.Group)
 	planned, isRebuilt := cat.KeptAtLeast(g, h.Shard)
 	found := h.found.Load()
 	if isRebuilt && (!found.isWhole() || found.last > planned) {
-		h.isAhead.Store(true)
+		h.aheadOf.Store(&planned)
 		s.keepIfRedundant(h, planned)
 	}
 }

@@ -149,6 +149,9 @@ func TestASampleStaysIfARecoveryMayHaveKeptLess(t *testing.T) {
 		if isSpare := h.isSpare(groupIsDeleted); isSpare == tt.stays || isRecorded != tt.stays {
 			t.Errorf("%s: is a spare %t, is recorded %t", name, isSpare, isRecorded)
 		}
+		if kept, _ := h.kept(groupIsDeleted); tt.stays && kept != 40 {
+			t.Errorf("%s: the list begins after revision %d", name, kept)
+		}
 		var page api.Salvage
 		if addConfirmationNote(&page, keeping{revision: 40}.Current(), h); len(page.Notes) != 1 {
 			t.Errorf("%s: the notes are %q, although no timeline was compared", name, page.Notes)

@@ -41,8 +41,8 @@ type heldCopy struct {
 	spare atomic.Bool
 	// parted is its last revision that is known to be in the group's history. It is nil unless the copy may have been outvoted.
 	parted atomic.Pointer[uint64]
-	// isAhead means that it is Redundant, but may have more than a later recovery has kept.
-	isAhead atomic.Bool
+	// aheadOf is what a later recovery has kept. It is nil unless the copy is Redundant, and may have more than that.
+	aheadOf atomic.Pointer[uint64]
 	// isConfirmed means that the group's timeline has confirmed or corrected Equal.
 	isConfirmed atomic.Bool
 	// compared is nil unless it is a former catalog that was searched for lost revocations.

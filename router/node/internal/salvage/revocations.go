@@ -66,8 +66,8 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation, ove
 func newDecisions(former, present *rights, p parting) map[string]uint64 {
 	latest := map[string]uint64{}
 	known := map[decision]bool{}
-	if p.isUnknown { // or else the revision tells which actions both have
-		for _, d := range former.decisions {
+	for _, d := range former.decisions {
+		if d.revision <= p.seen { // each has its own later revisions
 			known[decision{action: d.action, revision: d.revision}] = true
 		}
 	}

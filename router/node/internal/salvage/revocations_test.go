@@ -77,10 +77,10 @@ func TestAnActionFromBeforeTheLossIsNoNewDecision(t *testing.T) {
 func TestARememberedActionThatTheFormerCatalogKnowsIsNoNewDecision(t *testing.T) {
 	former := &rights{decisions: map[string]decision{"id": {action: "put role clerk", revision: 200}}}
 	present := &rights{remembered: map[string]uint64{"put role clerk": 200, "put task a": 210}}
-	if got := newDecisions(former, present, parting{kept: 300, isUnknown: true}); len(got) != 1 || got["put task a"] != 210 {
+	if got := newDecisions(former, present, parting{kept: 198, seen: 205}); len(got) != 1 || got["put task a"] != 210 {
 		t.Errorf("got %v", got)
 	}
-	if got := newDecisions(former, present, parting{kept: 198}); len(got) != 2 {
+	if got := newDecisions(former, present, parting{kept: 198, seen: 198}); len(got) != 2 {
 		t.Errorf("got %v, although each catalog has its own revision 200", got)
 	}
 }

@@ -85,7 +85,7 @@ func (h *heldCopy) needed() []*heldCopy {
 
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
-	if h.Redundant && (h.parted.Load() != nil || h.isAhead.Load()) {
+	if h.Redundant && (h.parted.Load() != nil || h.aheadOf.Load() != nil) {
 		return false // it is not just one sample too many
 	}
 	found := h.found.Load()
@@ -96,6 +96,9 @@ func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 // kept returns a revision up to which the cluster has a copy's history. known is false if it has none of it.
 func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
 	revision, known = h.keptByRecord(cat)
+	if planned := h.aheadOf.Load(); planned != nil { // the catalog forgets the plan with its group
+		revision = min(revision, *planned)
+	}
 	parted := h.parted.Load()
 	switch {
 	case parted == nil:
