@@ -34,6 +34,8 @@ type planned struct {
 	replica uint64
 	shard   uint64 // set if the replica belongs to a former shard
 	time    int64  // of the replica's state, in Unix milliseconds; 0 if unknown
+	// logsGrow means that an outvoted member may keep a leader in office, which then logs requests that it can't commit.
+	logsGrow bool
 }
 
 // RecoveryPlan reports a group's surviving replicas and what a recovery would lose.
@@ -280,6 +282,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		case has && a.Majority && !majorityIsNoHelp(answers):
 			return nil, &api.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
 		case has && !isAhead(a.Replaced, &a):
+			p.logsGrow = p.logsGrow || a.Outvoted
 			s.Revision, s.LastTerm, s.LastIndex = a.Revision, a.LastTerm, a.LastIndex
 			if !a.Unready {
 				s.Status = "available"
@@ -429,9 +432,12 @@ func tokenOf(g catalog.Group, p *planned) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%s %d %d %s %d\n", g.Name, g.Shard, g.Incarnation, p.Node, p.replica)
 	for _, s := range p.Copies {
-		if s.Status == "available" || s.Status == statusReplaced {
+		switch {
+		case s.Status == "available" && p.logsGrow:
+			fmt.Fprintf(h, "%s %d\n", s.Node, s.Revision)
+		case s.Status == "available" || s.Status == statusReplaced:
 			fmt.Fprintf(h, "%s %d %d %d\n", s.Node, s.Revision, s.LastTerm, s.LastIndex)
-		} else {
+		default:
 			fmt.Fprintf(h, "%s %s\n", s.Node, s.Status)
 		}
 	}

@@ -90,6 +90,16 @@ func TestThePlanOfARecovery(t *testing.T) {
 	if err != nil || other.Token == p.Token {
 		t.Errorf("another log has the same token: %v", err)
 	}
+	// An outvoted member keeps the leader in office, whose log then grows with each request that it can't commit.
+	before, _ := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{a: outvoted, b: leads})
+	leads.LastIndex += 5
+	if grown, err := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{a: outvoted, b: leads}); err != nil || grown.Token != before.Token {
+		t.Errorf("the plan can never be confirmed: %v", err)
+	}
+	leads.Revision++
+	if committed, err := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{a: outvoted, b: leads}); err != nil || committed.Token == before.Token {
+		t.Errorf("another revision has the same token: %v", err)
+	}
 	g.Origin = &catalog.Origin{NodeID: a}
 	var refused *api.Problem
 	if _, err := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{w: witness}); !errors.As(err, &refused) || !strings.Contains(refused.Detail, "rebuilt from the copy on node a") {
