@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -58,9 +59,20 @@ func testAForgottenNodeTakesNobodysPlace(t *testing.T) {
 	before, _ := n3.Catalog().NodeNamed("n4")
 	namesake.crash()
 
+	var log logBuffer
+	forgotten.cfg.Log = log.logger()
 	forgotten.start()
 	<-time.After(time.Minute) // it asks several times
 	if now, _ := n3.Catalog().NodeNamed("n4"); now.ID != before.ID {
 		t.Errorf("n4 was %v, and is %v now", before.ID, now.ID)
 	}
+
+	// It has --replace already, so that alone is no advice.
+	if advice := "start this node with an empty one and --replace"; !strings.Contains(log.String(), advice) {
+		t.Errorf("its log doesn't say %q", advice)
+	}
+	forgotten.stop()
+	forgotten.cfg.Data, forgotten.cfg.Join = t.TempDir(), []string{n3.cfg.Raft}
+	forgotten.start()
+	forgotten.awaitReady()
 }

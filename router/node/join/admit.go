@@ -139,6 +139,9 @@ func (jn *Joiner) admissionRefusal(cat *catalog.Catalog, id txlog.NodeID, req *j
 		return "", nil
 	case other.ID == jn.Self.ID || jn.Monitor.AskStatus(other.ID): // ask now: it may have died since its last heartbeat
 		return fmt.Sprintf("the cluster has a node named %s already, which answers: give this one another name", req.Name), nil
+	case req.Forgotten: // --replace counts only with an empty folder
+		return fmt.Sprintf("the cluster has another node named %s, which doesn't answer: if that node's data is lost, move this node's "+
+			"data folder aside, and keep it; start this node with an empty one and --replace", req.Name), nil
 	case !req.Replace:
 		return fmt.Sprintf("the cluster has a node named %s already, with other data: start that node with its own data folder, or give this one another name; if its data is lost, use --replace to take its place", req.Name), nil
 	case jn.Monitor.Reachable(other.ID):

@@ -38,6 +38,7 @@ func (jn *Joiner) rejoin(member txlog.NodeID) error {
 	introduction := jn.introduction()
 	// These flags were meant for the first start. A node that has the name now must keep it.
 	introduction.Replace, introduction.Begins = false, false
+	introduction.Forgotten = true
 	request, err := json.Marshal(introduction)
 	if err != nil {
 		return err

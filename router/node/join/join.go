@@ -50,6 +50,8 @@ type joinRequest struct {
 	Relayed bool `json:"relayed,omitempty"`
 	// Format is the newest format that the node supports. 0 means the first.
 	Format uint32 `json:"format,omitempty"`
+	// Forgotten means that the node was a member in a part of the catalog that is lost.
+	Forgotten bool `json:"forgotten,omitempty"`
 }
 
 // joinAnswer is the reply to a joinRequest.

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -154,8 +155,8 @@ func (l *life) must(err error) {
 }
 
 // logUntil returns the log of a node. It falls silent when the node counts as dead.
-func (l *life) logUntil(alive context.Context) *slog.Logger {
-	return slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{Level: levelWhile{alive}}))
+func (l *life) logUntil(alive context.Context, reader io.Writer) *slog.Logger {
+	return slog.New(slog.NewTextHandler(io.MultiWriter(os.Stdout, reader), &slog.HandlerOptions{Level: levelWhile{alive}}))
 }
 
 type levelWhile struct{ alive context.Context }

@@ -1,10 +1,12 @@
 package simulation
 
 import (
+	"bytes"
 	"context"
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -49,11 +51,22 @@ type process struct {
 	// end begins the stop, and hurry takes the time for it away. ended is closed when the folder is free.
 	end, hurry context.CancelFunc
 	ended      chan struct{}
+	log        logReader
 
 	mu      sync.Mutex
 	failure error           // why the node has ended by itself
 	steps   map[string]bool // the steps of procedures that it has reached
 	halted  bool            // it is about to crash, and takes no further step
+}
+
+// logReader is the operator's look at a node's log.
+type logReader struct{ advisesReplacing atomic.Bool }
+
+func (r *logReader) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("start this node with an empty one and --replace")) {
+		r.advisesReplacing.Store(true)
+	}
+	return len(line), nil
 }
 
 func (m *machine) String() string { return m.name }
@@ -74,7 +87,7 @@ func (m *machine) start() {
 
 	cfg := m.cfg
 	cfg.Sockets = p.host
-	cfg.Log = l.logUntil(stopping)
+	cfg.Log = l.logUntil(stopping, &p.log)
 	cfg.OnFailure = p.fail
 	cfg.Overrides.Halt = func(step string) bool { return l.haltsBefore(m, p, step) }
 	l.background.Go(func() {
@@ -175,6 +188,14 @@ func (m *machine) loseDisk() {
 	m.mount(m.life.t.TempDir())
 	m.cfg.Bootstrap = false
 	m.cfg.Join = m.life.raftAddressesBesides(m)
+}
+
+// replaceItself starts the node with an empty folder and --replace.
+func (m *machine) replaceItself() {
+	m.loseDisk()
+	m.hasWrongFolder = false
+	m.cfg.Replace = true
+	m.start()
 }
 
 func (m *machine) destroy() {

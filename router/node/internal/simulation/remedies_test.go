@@ -194,6 +194,10 @@ func (o *operator) votingSite(a advice) string {
 // tendEndedNodes does what the last line of a node's log says. A node with a sound folder must not end for good.
 func (o *operator) tendEndedNodes() {
 	for _, m := range o.machinesThatAre(inService) {
+		if m.isRunning() && m.process.log.advisesReplacing.Load() {
+			o.tell("a recovery has undone the replacement of %s", m)
+			m.replaceItself()
+		}
 		err := m.failure()
 		if err == nil {
 			continue
@@ -206,10 +210,7 @@ func (o *operator) tendEndedNodes() {
 		case errors.Is(err, monitor.ErrRemoved) && o.successors[m] != nil:
 			m.destroy()
 		case m.hasWrongFolder && strings.Contains(err.Error(), "--replace"):
-			m.loseDisk()
-			m.hasWrongFolder = false
-			m.cfg.Replace = true
-			m.start()
+			m.replaceItself()
 		default:
 			o.fail(fmt.Errorf("%s has ended for good: %w", m, err))
 		}
