@@ -11,6 +11,11 @@ import (
 // recoveryGap is less than the epochs that a recovery skips, and more than one primary uses.
 const recoveryGap = 999_000
 
+// leastCompared is how many of a copy's last reigns its group must confirm, if it can't confirm all. An outvoted copy
+// can follow its group's primaries until it is found, so a few equal reigns prove nothing. Demanding all would keep
+// each healthy copy that has missed one election.
+const leastCompared = engine.AssignmentsKept / 2
+
 // Timeline has the last primaries of a state, oldest first, and its revision.
 type Timeline struct {
 	Reigns   []Reign `json:"reigns"`
@@ -67,10 +72,24 @@ func (t Timeline) Judge(group Timeline) Verdict {
 	switch last := t.Reigns[len(t.Reigns)-1]; {
 	case t.Contradicts(group) || len(group.Reigns) > 0 && last.Epoch < group.Reigns[0].Epoch:
 		return Keep
+	case t.isBarelyRemembered(group):
+		return Keep
 	case slices.Contains(group.Reigns, last) && group.Revision >= t.Revision:
 		return Spare
 	}
 	return Undecided
+}
+
+// isBarelyRemembered reports whether a group has forgotten so many of the timeline's reigns that the others prove nothing.
+func (t Timeline) isBarelyRemembered(group Timeline) bool {
+	if !group.HasForgotten(0) {
+		return false
+	}
+	oldest := slices.Index(t.Reigns, group.Reigns[0])
+	for oldest > 0 && t.Reigns[oldest].Lineage != 0 {
+		oldest-- // an equal lineage confirms the reign before it
+	}
+	return oldest > 0 && len(t.Reigns)-oldest < leastCompared
 }
 
 // Contradicts reports whether neither state can have come from the other.
@@ -122,8 +141,11 @@ func (t Timeline) HasLineage() bool {
 }
 
 // Shares returns the last revision that two timelines have in common, or 0 if they don't tell.
-// Without lineages, it can't see a difference among reigns that one of them has forgotten.
+// Without lineages, it can't see a difference that lies before many equal reigns, and that one of them has forgotten.
 func (t Timeline) Shares(other Timeline) uint64 {
+	if t.isBarelyRemembered(other) && !t.Contradicts(other) {
+		return 0
+	}
 	end := func(t Timeline, i int) uint64 {
 		if i+1 == len(t.Reigns) {
 			return t.Revision

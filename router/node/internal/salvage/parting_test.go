@@ -143,7 +143,7 @@ func TestTheSearchForPartsKnowsWhatTimelinesHide(t *testing.T) {
 		"the group has forgotten the parting": {own: young, group: full, differed: true, equal: 40, want: true},
 		"the copy has forgotten the parting":  {own: full, group: young, differed: true, equal: 40, want: true},
 		"the oldest reign has no revision":    {own: full, group: recovered, differed: true, equal: 50, want: true},
-		"both remember the parting":           {own: young, group: full, differed: true, equal: 50},
+		"both remember the parting":           {own: timelineFrom(3, 20, 1), group: full, differed: true, equal: 50},
 		"neither has forgotten anything":      {own: young, group: young, differed: true},
 	} {
 		h := &heldCopy{}
