@@ -24,6 +24,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/repair"
 	"lockstep/router/order"
@@ -152,6 +153,11 @@ func (n *Node) RecordsItself(group string) bool {
 	tasks := n.replicas.Get(group).State.Tasks()
 	held, _ := tasks.Find(policy.TaskPrimary)
 	return held.Holder == uint64(n.self.ID)
+}
+
+// Reigns returns the primaries that a group's replica remembers, oldest first.
+func (n *Node) Reigns(group string) []outvote.Reign {
+	return outvote.TimelineOf(n.replicas.Get(group).State).Reigns
 }
 
 // Troubles returns those of the node's status, without HTTP.

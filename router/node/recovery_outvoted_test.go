@@ -148,9 +148,18 @@ func (a *absence) compact() {
 
 func (a *absence) forgetPrimaries() {
 	for _, group := range bankAndCatalog {
-		elect(group, a.n3.Term(group)+engine.AssignmentsKept+2, a.n2, a.n3)
+		a.forgetPrimariesOf(group)
 	}
 	a.compact()
+}
+
+// forgetPrimariesOf hands a group back and forth until it remembers no present primary. Not each term leaves a record.
+func (a *absence) forgetPrimariesOf(group string) {
+	present := a.n3.Reigns(group)
+	for a.n3.Reigns(group)[0].Epoch <= present[len(present)-1].Epoch+1 {
+		a.n2.takeOver(group)
+		a.n3.takeOver(group)
+	}
 }
 
 func (a *absence) removeCopies() {
@@ -294,9 +303,7 @@ func TestSlowAnOutvotedCopyIsKept(t *testing.T) {
 			if strings.Contains(lostIDs(page), "open-new") {
 				t.Errorf("it lists what the group has: %s", lostIDs(page))
 			}
-			if name != "after many elections" { // nothing tells then which tokens it knew
-				n3.answerHas("", "/v1/audit", "of leaver is revoked again")
-			}
+			n3.answerHas("", "/v1/audit", "of leaver is revoked again")
 			for _, group := range bankAndCatalog {
 				n3.must("DELETE", "/v1/salvage/"+group, "")
 			}
@@ -322,7 +329,7 @@ func testAnOutvotedCopyThatAVerdictFindsListsAllThatIsLost(t *testing.T) {
 	a.n3.answerHas("", "/v1/salvage", `"cause":"divergence","failover":0,"kept_revision":2,`) // without a request for that copy
 
 	a.n1.stop()
-	elect("bank", a.n3.Term("bank")+engine.AssignmentsKept+2, a.n2, a.n3)
+	a.forgetPrimariesOf("bank")
 	a.n1.start()
 	a.n3.awaitAside("bank on n1")
 	page := a.n3.salvage("GET", "bank") // the timelines no longer tell

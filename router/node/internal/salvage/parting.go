@@ -1,6 +1,10 @@
 package salvage
 
-import "time"
+import (
+	"time"
+
+	"lockstep/router/node/internal/outvote"
+)
 
 // parting says where the history of a former catalog parts from the present one's.
 type parting struct {
@@ -12,7 +16,9 @@ type parting struct {
 	// or made before the time before. A zero time proves nothing.
 	seen   uint64
 	before time.Time
-	// isUnknown means that they have parted, and nothing tells where.
+	// isHidden means that they have parted at a place that their timelines don't show.
+	isHidden bool
+	// isUnknown means that their audit logs don't show it either.
 	isUnknown bool
 }
 
@@ -46,21 +52,20 @@ func partingOf(former, present *rights, outvoted bool) parting {
 
 	// Both have used the same revisions for different transactions.
 	shared := former.timeline.Shares(present.timeline)
-	timelinesPartEarlier := shared != 0 && shared < p.kept
-	if outvoted || timelinesPartEarlier {
-		p.cutAt(shared) // also at 0, or else all later tokens would be revoked, even the admins'
-		p.isUnknown = p.seen == 0
-	}
-
-	// Without lineages, the timelines may have forgotten the very difference.
-	hasForgotten := former.timeline.HasForgotten(0) || present.timeline.HasForgotten(0)
-	if outvoted && hasForgotten && !former.timeline.Contradicts(present.timeline) && !former.timeline.HasLineage() {
-		p.isUnknown = true
+	if shared != 0 && (outvoted || shared < p.kept) {
+		p.cutAt(shared)
 	}
 
 	// Two catalogs that were both recovered use the same epochs again, so their primaries prove nothing.
-	if !formerWasRecovered && former.timeline.PartsAtUnknownPlace(present.timeline) {
-		p.isUnknown = true // without a cut, because the recovery limits what is revoked in error
+	hadRivals := !formerWasRecovered && former.timeline.PartsAtUnknownPlace(present.timeline)
+	p.isHidden = hadRivals || outvoted && mayHideParting(former.timeline, present.timeline)
+	if p.isHidden {
+		logged := lastSharedAction(former, present)
+		p.isUnknown = logged == 0
+		hasNoLimit := outvoted && shared == 0 // all later tokens would be revoked, even the admins'
+		if !p.isUnknown || hasNoLimit {
+			p.cutAt(logged)
+		}
 	}
 
 	// What was made before a primary's time has a revision before that primary's first one.
@@ -72,6 +77,16 @@ func partingOf(former, present *rights, outvoted bool) parting {
 		}
 	}
 	return p
+}
+
+// mayHideParting reports whether the timelines of an outvoted catalog and of the present one may not show where they part.
+func mayHideParting(former, present outvote.Timeline) bool {
+	if former.Shares(present) == 0 {
+		return true
+	}
+	// Without lineages, they may have forgotten the very difference.
+	hasForgotten := former.HasForgotten(0) || present.HasForgotten(0)
+	return hasForgotten && !former.Contradicts(present) && !former.HasLineage()
 }
 
 // cutAt notes that the former catalog went its own way after a revision. Its time then says nothing of what it has seen.

@@ -44,13 +44,12 @@ type search struct {
 func lostRevocations(former, present *rights, p parting) (lost []revocation, overruled map[string]uint64) {
 	s := search{former: former, present: present, parting: p, latest: newDecisions(former, present, p), overruled: map[string]uint64{}}
 	for _, k := range present.revocableRows() {
-		now := present.rows[k]
-		if !p.hasSeen(k, now) {
+		if !s.knew(k) {
 			continue
 		}
 		r := s.remedyFor(k)
 		if r.what != "" {
-			lost = append(lost, revocation{rowKey: k, remedy: r, has: now.revision, with: former.rows[k]})
+			lost = append(lost, revocation{rowKey: k, remedy: r, has: present.rows[k].revision, with: former.rows[k]})
 		}
 	}
 	for _, row := range present.Nodes {
@@ -60,6 +59,16 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation, ove
 		}
 	}
 	return lost, s.overruled
+}
+
+// knew reports whether the former catalog knew a row of the present one, or has revoked it anyway.
+func (s *search) knew(k rowKey) bool {
+	row := s.present.rows[k]
+	if s.hasSeen(k, row) {
+		return true
+	}
+	_, stays := s.former.rows[k]
+	return s.isHidden && !stays && s.former.hasRevoked(k, row)
 }
 
 // newDecisions returns the last revision of each action that only the present catalog knows.
@@ -191,13 +200,10 @@ func (s *search) overrule(action string) bool {
 
 // lastOldAction returns the revision up to which an action may be from before the catalogs parted, although the former one lacks it.
 func (s *search) lastOldAction() uint64 {
-	last := s.kept
 	if s.isUnknown {
-		for _, d := range s.former.decisions {
-			last = min(last, d.revision) // its audit log has forgotten nothing after that
-		}
+		return min(s.kept, s.former.oldestAction())
 	}
-	return last
+	return s.kept
 }
 
 // isGrantedAnew reports whether a token or task has a role that it got after the catalogs parted.
@@ -205,7 +211,7 @@ func (s *search) isGrantedAnew(role string) bool {
 	for _, token := range s.present.Directory().Tokens {
 		k := rowKey{"callers", token.ID}
 		_, inBoth := s.former.rows[k]
-		isNew := !inBoth && !s.hasSeen(k, s.present.rows[k])
+		isNew := !inBoth && !s.knew(k)
 		hasRole := slices.ContainsFunc(token.Grants, func(g callers.Grant) bool { return g.Role == role })
 		if isNew && hasRole {
 			return true

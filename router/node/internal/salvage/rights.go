@@ -55,6 +55,7 @@ type decision struct {
 	action   string // it ends with the target
 	group    string
 	revision uint64
+	asked    time.Time
 }
 
 // switches are the counters that demand a token, with the actions that set them.
@@ -155,7 +156,12 @@ func (r *rights) addAction(row catalogRow) {
 	isDryRun := row.text("detail") != ""
 	if succeeded && !isDryRun {
 		id := fmt.Sprint(row.time("time").UnixNano(), row.text("node"))
-		r.decisions[id] = decision{action: action + " " + row.text("target"), group: row.text("group"), revision: row.revision()}
+		r.decisions[id] = decision{
+			action:   action + " " + row.text("target"),
+			group:    row.text("group"),
+			revision: row.revision(),
+			asked:    row.time("time"),
+		}
 	}
 }
 

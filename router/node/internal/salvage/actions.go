@@ -1,0 +1,59 @@
+package salvage
+
+import "math"
+
+// A timeline has only the last primaries. If two catalogs have parted before those, their audit logs often reach further back.
+
+// lastSharedAction returns the revision of the last action that two audit logs have before their first difference, or 0.
+// Later ones prove nothing, because an outvoted catalog may have got them from its group.
+func lastSharedAction(former, present *rights) (last uint64) {
+	from := max(former.oldestAction(), present.oldestAction())
+	differs := min(former.firstOwnAction(present, from), present.firstOwnAction(former, from))
+	for _, d := range former.decisions {
+		if from <= d.revision && d.revision < differs {
+			last = max(last, d.revision)
+		}
+	}
+	return last
+}
+
+// oldestAction returns the revision from which the audit log is known to have forgotten nothing.
+func (r *rights) oldestAction() uint64 {
+	oldest := uint64(math.MaxUint64)
+	for _, d := range r.decisions {
+		oldest = min(oldest, d.revision)
+	}
+	return oldest
+}
+
+// firstOwnAction returns the revision of the first action that another catalog lacks, beginning at from.
+func (r *rights) firstOwnAction(other *rights, from uint64) uint64 {
+	first := uint64(math.MaxUint64)
+	for id, d := range r.decisions {
+		isShared := other.decisions[id].revision == d.revision
+		if d.revision >= from && !isShared {
+			first = min(first, d.revision)
+		}
+	}
+	return first
+}
+
+// hasRevoked reports whether the audit log has an action that revokes a token, by its id or by its caller's name.
+func (r *rights) hasRevoked(k rowKey, token right) bool {
+	var byID, byName string
+	switch k.table {
+	case "callers":
+		byID, byName = "delete auth_token "+k.key, "delete auth_token "+token.name
+	case "tokens":
+		byID = "delete token " + k.key
+	default:
+		return false
+	}
+	for _, d := range r.decisions {
+		isLaterNamesake := token.made.After(d.asked)
+		if d.action == byID || d.action == byName && !isLaterNamesake {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,82 @@
+package salvage
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"lockstep/router/node/catalog"
+)
+
+// withAudit returns a catalog with some rows and actions. Each action has the revision that is its key.
+func withAudit(rows map[rowKey]right, actions map[uint64]string) *rights {
+	r := &rights{Catalog: &catalog.Catalog{Revision: 1000}, rows: rows, decisions: map[string]decision{}}
+	for revision, action := range actions {
+		r.decisions[fmt.Sprint(revision, action)] = decision{action: action, revision: revision, asked: timeOf(revision)}
+	}
+	return r
+}
+
+func timeOf(revision uint64) time.Time { return time.Unix(int64(revision), 0) }
+
+func tokenAt(revision uint64, name string) right {
+	return right{written: revision, made: timeOf(revision), name: name}
+}
+
+// repeated returns the keys of the rows that an outvoted catalog changes if no timeline shows where it has parted.
+func repeated(former, present *rights) (keys []string, p parting) {
+	former.timeline, present.timeline = rivals()
+	p = partingOf(former, present, true)
+	lost, _ := lostRevocations(former, present, p)
+	for _, r := range lost {
+		if r.steps != nil {
+			keys = append(keys, r.key)
+		}
+	}
+	slices.Sort(keys)
+	return keys, p
+}
+
+func TestTheAuditLogsShowWhereCatalogsHaveParted(t *testing.T) {
+	former := withAudit(
+		map[rowKey]right{{"roles", "narrowed"}: {written: 33, document: "narrow"}, {"roles", "anew"}: {written: 35, document: "narrow"}},
+		map[uint64]string{
+			20: "put role anew", 32: "delete role deleted", 34: "put role narrowed", 36: "put role anew", 38: "delete task job",
+			90: "put task followed", // it got that entry from its group
+		})
+	present := withAudit(
+		map[rowKey]right{
+			{"roles", "deleted"}:  {written: 10},
+			{"roles", "narrowed"}: {written: 11, document: "wide"},
+			{"tasks", "job"}:      {written: 12},
+			{"roles", "anew"}:     {written: 40, document: "other"},
+			{"callers", "admin"}:  tokenAt(50, "root"),
+		},
+		map[uint64]string{20: "put role anew", 41: "put role anew", 51: "post auth_tokens root", 90: "put task followed"})
+	keys, p := repeated(former, present)
+	if !slices.Equal(keys, []string{"deleted", "job", "narrowed"}) || p.isUnknown || p.kept != 20 {
+		t.Errorf("it changes %q, after %+v", keys, p)
+	}
+}
+
+// The present audit log has forgotten all actions that both had.
+func TestATokenThatTheFormerAuditLogNamesIsAlwaysRevokedAgain(t *testing.T) {
+	former := withAudit(
+		map[rowKey]right{{"callers", "successor"}: tokenAt(33, "leaver")},
+		map[uint64]string{30: "delete auth_token by-id", 32: "delete auth_token leaver", 34: "delete token join"})
+	present := withAudit(
+		map[rowKey]right{
+			{"callers", "by-id"}:     tokenAt(10, "app"),
+			{"callers", "by-name"}:   tokenAt(11, "leaver"),
+			{"tokens", "join"}:       tokenAt(12, ""),
+			{"callers", "successor"}: tokenAt(33, "leaver"),
+			{"callers", "namesake"}:  tokenAt(50, "leaver"),
+			{"callers", "admin"}:     tokenAt(20, "root"),
+		},
+		map[uint64]string{900: "put task job"})
+	keys, p := repeated(former, present)
+	if !slices.Equal(keys, []string{"by-id", "by-name", "join"}) || !p.isUnknown {
+		t.Errorf("it revokes %q, after %+v", keys, p)
+	}
+}
