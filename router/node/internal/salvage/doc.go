@@ -10,10 +10,11 @@
 // Any node takes an operator's request, and asks all nodes what they have (requests.go). The node with the
 // best copy does the work (answer.go): it lists the lost transactions (lost.go), or makes a fork (fork.go).
 // The node that a group was rebuilt from records where the two histories part (kept.go).
+// Timelines (equal.go) and later recoveries can show that a copy has lost more than that (bound.go).
 //
 // A former catalog may have revocations that the cluster has lost. The node reads the rights of both
-// catalogs (rights.go), finds where they part (parting.go), compares them (revocations.go), and repeats
-// what is missing (revoke.go).
+// catalogs (rights.go), finds where they part (parting.go, actions.go), compares them (revocations.go),
+// and repeats what is missing (revoke.go).
 //
 // A removed node can't answer. The catalog remembers what it had set aside (removed.go), and a Folder reads its
 // data without a cluster (folder.go, scratch.go).

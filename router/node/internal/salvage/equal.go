@@ -24,7 +24,7 @@ func (h *heldCopy) awaitsConfirmation() bool {
 // addConfirmationNote says if the list may begin too late.
 func addConfirmationNote(page *api.Salvage, cat *catalog.Catalog, h *heldCopy) {
 	_, groupLives := cat.Continuing(h.Shard)
-	if groupLives && h.awaitsConfirmation() && h.parted.Load() == nil {
+	if groupLives && h.awaitsConfirmation() {
 		addNote(page, unconfirmedNote, page.From.Kept)
 	}
 }
@@ -33,59 +33,28 @@ func addConfirmationNote(page *api.Salvage, cat *catalog.Catalog, h *heldCopy) {
 func (s *Salvager) askToConfirm(ctx context.Context, cat *catalog.Catalog, h *heldCopy) {
 	g, lives := cat.Continuing(h.Shard)
 	if lives && h.awaitsConfirmation() {
-		_ = s.confirmEqual(h, s.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)) // the search repeats a failed record
+		_ = s.confirmEqual(h, s.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)) // Run repeats a failed record
 	}
 }
 
 // confirmEqual lowers the revision at which a copy was equal to its group, if their histories part earlier.
-// It records that, because the group's timeline will forget it.
+// It records that at once, because the group's timeline will forget it.
 func (s *Salvager) confirmEqual(h *heldCopy, group outvote.Timeline) error {
 	if !h.awaitsConfirmation() {
 		return nil
 	}
 	own := h.timeline.Load()
-	shared := own.Shares(group)
-	switch {
-	case shared >= h.Equal:
-	case !own.Contradicts(group), shared == 0 && !own.PartsAtUnknownPlace(group):
-		return nil // the timelines don't tell
-	default:
-		h.parted.Store(&shared)
-		if err := s.recordParting(h, shared); err != nil {
-			return err
+	if shared := own.Shares(group); shared < h.Equal {
+		if !own.Contradicts(group) || !timelinesTell(*own, group) {
+			return nil
 		}
+		h.bound.lower(shared)
 	}
 	h.isConfirmed.Store(true)
-	return nil
+	return s.recordBound(h)
 }
 
-// keepIfAheadOfRecovery keeps a Redundant copy that may have more than a later recovery has kept.
-func (s *Salvager) keepIfAheadOfRecovery(cat *catalog.Catalog, h *heldCopy) {
-	if !h.Redundant || h.aheadOf.Load() != nil {
-		return
-	}
-	g, _ := cat.Group(h.Group)
-	planned, isRebuilt := cat.KeptAtLeast(g, h.Shard)
-	found := h.found.Load()
-	if isRebuilt && (!found.isWhole() || found.last > planned) {
-		h.aheadOf.Store(&planned)
-		s.keepIfRedundant(h, planned)
-	}
-}
-
-// keepIfRedundant makes a copy with a history of its own stay after a restart too. If that fails, the next start compares it again.
-func (s *Salvager) keepIfRedundant(h *heldCopy, shared uint64) {
-	if !h.Redundant {
-		return
-	}
-	if err := s.recordParting(h, shared); err != nil {
-		s.Self.Log.Warn("a set-aside copy may have more than its group, and that can't be recorded: salvage it soon", "group", h.Group, "id", h.ID(), "error", err)
-	}
-}
-
-func (s *Salvager) recordParting(h *heldCopy, equal uint64) error {
-	if s.Ledger == nil {
-		return nil
-	}
-	return s.Ledger.RecordParting(h.ID(), equal)
+// timelinesTell reports whether Shares is an answer. It also returns 0 for timelines that show nothing.
+func timelinesTell(own, group outvote.Timeline) bool {
+	return own.Shares(group) != 0 || own.PartsAtUnknownPlace(group)
 }

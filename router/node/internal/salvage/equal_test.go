@@ -3,12 +3,14 @@ package salvage
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/internal/outvote"
+	"lockstep/router/node/nodetest"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/replica"
 )
@@ -68,10 +70,26 @@ func TestTheGroupConfirmsOrCorrectsEvidence(t *testing.T) {
 
 func TestACorrectionThatIsNotRecordedIsRepeated(t *testing.T) {
 	h, full := quarantined(), errors.New("the disk is full")
-	s := &Salvager{Ledger: ledgerFunc(func(uint64) error { return full })}
+	s := &Salvager{Self: nodetest.Process(t), Catalog: keeping{}, Ledger: ledgerFunc(func(uint64) error { return full })}
+	s.held = h.all
+	h.Dir = "folder"
 	err := s.confirmEqual(h, partedAfter30())
-	if kept, _ := h.kept(&catalog.Catalog{}); kept != 30 || !errors.Is(err, full) || !h.awaitsConfirmation() {
-		t.Errorf("kept %d, awaits %t, error %v", kept, h.awaitsConfirmation(), err)
+	if kept, _ := h.kept(&catalog.Catalog{}); kept != 30 || !errors.Is(err, full) {
+		t.Errorf("kept %d, error %v", kept, err)
+	}
+	if s.examine(t.Context(), withBank, nil) {
+		t.Error("nothing is left to do, although the disk is still full")
+	}
+
+	var recorded []uint64
+	s.Ledger = ledgerFunc(func(equal uint64) error {
+		recorded = append(recorded, equal)
+		return nil
+	})
+	for range 2 {
+		if isComplete := s.examine(t.Context(), withBank, nil); !isComplete || !slices.Equal(recorded, []uint64{30}) {
+			t.Errorf("is complete %t, recorded %v", isComplete, recorded)
+		}
 	}
 }
 
@@ -108,7 +126,7 @@ func TestAnOutvotedCopyIsNeverOneSampleTooMany(t *testing.T) {
 		if shares := s.sharesHistory(t.Context(), cat, h); shares != tt.goes || h.isSpare(cat) != tt.isSpare {
 			t.Errorf("%s: shares the history %t, is a spare %t", name, shares, h.isSpare(cat))
 		}
-		if isRecorded == tt.isSpare {
+		if s.recordBounds(h); isRecorded == tt.isSpare {
 			t.Errorf("%s: that a parting is recorded is %t", name, isRecorded)
 		}
 	}
@@ -121,7 +139,7 @@ func TestALaterRecoveryLowersWhatAQuarantinedCopyHasKept(t *testing.T) {
 		if kept, known := h.kept(keeping{revision: planned}.Current()); kept != want || !known {
 			t.Errorf("after a recovery at revision %d: got %d, want %d", planned, kept, want)
 		}
-		h.parted.Store(new(uint64(42)))
+		h.bound.lower(42)
 		if kept, _ := h.kept(keeping{revision: planned}.Current()); kept != min(planned, 42) {
 			t.Errorf("after a recovery at revision %d and a parting at 42: got %d", planned, kept)
 		}
@@ -144,7 +162,8 @@ func TestASampleStaysIfARecoveryMayHaveKeptLess(t *testing.T) {
 			isRecorded = true
 			return nil
 		})}
-		s.keepIfAheadOfRecovery(keeping{revision: 40}.Current(), h)
+		h.followRecovery(keeping{revision: 40}.Current())
+		s.recordBounds(h)
 		groupIsDeleted := &catalog.Catalog{}
 		if isSpare := h.isSpare(groupIsDeleted); isSpare == tt.stays || isRecorded != tt.stays {
 			t.Errorf("%s: is a spare %t, is recorded %t", name, isSpare, isRecorded)
@@ -155,6 +174,24 @@ func TestASampleStaysIfARecoveryMayHaveKeptLess(t *testing.T) {
 		var page api.Salvage
 		if addConfirmationNote(&page, keeping{revision: 40}.Current(), h); len(page.Notes) != 1 {
 			t.Errorf("%s: the notes are %q, although no timeline was compared", name, page.Notes)
+		}
+	}
+}
+
+// The catalog forgets a recovery's plan with its group.
+func TestWhatALaterRecoveryHasKeptOutlastsTheGroup(t *testing.T) {
+	for name, aside := range map[string]bool{"quarantined": false, "outvoted": true} {
+		h := quarantined()
+		h.Shard, h.Aside, h.Dir = 7, aside, "folder"
+		h.isConfirmed.Store(true)
+		recorded := h.Equal
+		s := &Salvager{Ledger: ledgerFunc(func(equal uint64) error {
+			recorded = equal
+			return nil
+		})}
+		s.examine(t.Context(), keeping{revision: 40}.Current(), h.all)
+		if kept, _ := h.kept(&catalog.Catalog{}); kept != 40 || recorded != 40 {
+			t.Errorf("%s: the list begins after revision %d, and %d is recorded", name, kept, recorded)
 		}
 	}
 }

@@ -39,10 +39,8 @@ type heldCopy struct {
 	timeline atomic.Pointer[outvote.Timeline]
 	// spare means that the cluster has all of it, but perhaps only once.
 	spare atomic.Bool
-	// parted is its last revision that is known to be in the group's history. It is nil unless the copy may have been outvoted.
-	parted atomic.Pointer[uint64]
-	// aheadOf is what a later recovery has kept. It is nil unless the copy is Redundant, and may have more than that.
-	aheadOf atomic.Pointer[uint64]
+	// bound corrects what the ledger and the catalog say that the group has kept.
+	bound bound
 	// isConfirmed means that the group's timeline has confirmed or corrected Equal.
 	isConfirmed atomic.Bool
 	// compared is nil unless it is a former catalog that was searched for lost revocations.

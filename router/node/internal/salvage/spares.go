@@ -26,6 +26,9 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*h
 		if result != deleted && !s.searchParts(cat, latest) {
 			complete = false
 		}
+		if result != deleted && !s.recordBounds(latest) {
+			complete = false
+		}
 		// Fresh data is held only now, so that the status never shows what is deleted at once.
 		if result != deleted && slices.Contains(fresh, latest) {
 			staying = append(staying, latest)
@@ -69,7 +72,7 @@ func (s *Salvager) review(ctx context.Context, cat *catalog.Catalog, latest *hel
 	}
 	// This is decided anew each time, because a later recovery may keep less.
 	for _, h := range latest.all {
-		s.keepIfAheadOfRecovery(cat, h)
+		h.followRecovery(cat)
 		h.spare.Store(h.isSpare(cat))
 	}
 	r.Needless = len(latest.needed()) == 0
@@ -85,7 +88,7 @@ func (h *heldCopy) needed() []*heldCopy {
 
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
-	if h.Redundant && (h.parted.Load() != nil || h.aheadOf.Load() != nil) {
+	if _, isBounded := h.bound.get(); h.Redundant && isBounded {
 		return false // it is not just one sample too many
 	}
 	found := h.found.Load()
@@ -96,23 +99,17 @@ func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 // kept returns a revision up to which the cluster has a copy's history. known is false if it has none of it.
 func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
 	revision, known = h.keptByRecord(cat)
-	if planned := h.aheadOf.Load(); planned != nil { // the catalog forgets the plan with its group
-		revision = min(revision, *planned)
+	if most, isBounded := h.bound.get(); isBounded {
+		revision = min(revision, most)
 	}
-	parted := h.parted.Load()
-	switch {
-	case parted == nil:
-		return revision, known
-	case known: // a later recovery may have kept less
-		return min(*parted, revision), true
-	}
-	return *parted, true
+	return revision, known
 }
 
 // partsAtUnknownPlace reports whether the timelines have overruled the record, and have left no revision that is known to be kept.
 func (h *heldCopy) partsAtUnknownPlace() bool {
-	parted, compared := h.parted.Load(), h.compared.Load()
-	return parted != nil && *parted == 0 || compared != nil && compared.isUnknown
+	most, isBounded := h.bound.get()
+	compared := h.compared.Load()
+	return isBounded && most == 0 || compared != nil && compared.isUnknown
 }
 
 // keptByRecord is kept without a look at the timelines.
@@ -170,10 +167,9 @@ func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, late
 		}
 		shared := own.Shares(group)
 		if shared < own.Revision {
-			h.parted.Store(&shared)
+			h.bound.lower(shared)
 			h.spare.Store(false)
 			shares = false
-			s.keepIfRedundant(h, shared)
 		}
 	}
 	return shares
@@ -203,9 +199,8 @@ func (h *heldCopy) partFrom(group outvote.Timeline, cat *catalog.Catalog) {
 		return
 	}
 	shared := own.Shares(group)
-	timelinesTell := shared != 0 || own.PartsAtUnknownPlace(group)
-	if kept, _ := h.kept(cat); timelinesTell && shared < min(kept, own.Revision) {
-		h.parted.Store(&shared)
+	if kept, _ := h.kept(cat); timelinesTell(*own, group) && shared < min(kept, own.Revision) {
+		h.bound.lower(shared)
 	}
 }
 
