@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
 )
 
 func TestSlowANodeThatARecoveryHasForgottenJoinsAgain(t *testing.T) {
@@ -46,6 +47,7 @@ func testAForgottenNodeTakesNobodysPlace(t *testing.T) {
 	forgotten.cfg.Replace = true
 	forgotten.start()
 	forgotten.awaitReady()
+	forgotten.createBank("only", `"n4"`, "kept")
 	each([]*member{forgotten, n1, n2}, (*member).crash)
 
 	n3.start()
@@ -72,6 +74,10 @@ func testAForgottenNodeTakesNobodysPlace(t *testing.T) {
 		t.Errorf("its log doesn't say %q", advice)
 	}
 	forgotten.stop()
+	page, err := node.SalvageFolder(t.Context(), forgotten.cfg.Data, api.SalvageSpec{Group: "only", Limit: 10}, nil)
+	if err != nil || len(page.Transactions) != 1 {
+		t.Errorf("its folder has %+v (%v), want the account of the group that only it had", page, err)
+	}
 	forgotten.cfg.Data, forgotten.cfg.Join = t.TempDir(), []string{n3.cfg.Raft}
 	forgotten.start()
 	forgotten.awaitReady()
