@@ -164,7 +164,7 @@ func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
 	return rc.advance(ctx, ro, former.Facts{Stage: former.Completing, Shard: l.Shard, Incomplete: r})
 }
 
-// RecordParting records that a listed copy has a history of its own after a revision.
+// RecordParting records that a listed copy may have what its group lacks after a revision.
 func (rc *Reconciler) RecordParting(id string, equal uint64) error {
 	return rc.changeLedger(func(l former.Ledger) former.Ledger { return l.WithParting(id, equal) })
 }

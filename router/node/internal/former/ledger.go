@@ -149,7 +149,7 @@ func (l Ledger) WithDropping(id string) Ledger {
 	return l
 }
 
-// WithParting returns the ledger in which a listed copy has a history of its own after a revision. It is then never Redundant.
+// WithParting returns the ledger in which a listed copy may have what its group lacks after a revision. It is then never Redundant.
 func (l Ledger) WithParting(id string, equal uint64) Ledger {
 	l.Copies = slices.Clone(l.Copies)
 	for i, c := range l.Copies {

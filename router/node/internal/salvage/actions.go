@@ -4,11 +4,18 @@ import "math"
 
 // A timeline has only the last primaries. If two catalogs have parted before those, their audit logs often reach further back.
 
+// noAction stands for the revision of an action that doesn't exist.
+const noAction uint64 = math.MaxUint64
+
 // lastSharedAction returns the revision of the last action that two audit logs have before their first difference, or 0.
 // Later ones prove nothing, because an outvoted catalog may have got them from its group.
 func lastSharedAction(former, present *rights) (last uint64) {
 	from := max(former.oldestAction(), present.oldestAction())
-	differs := min(former.firstOwnAction(present, from), present.firstOwnAction(former, from))
+	firstLost := former.firstOwnAction(present, from)
+	if firstLost == noAction {
+		return 0 // they may have parted before all that can be compared
+	}
+	differs := min(firstLost, present.firstOwnAction(former, from))
 	for _, d := range former.decisions {
 		if from <= d.revision && d.revision < differs {
 			last = max(last, d.revision)
@@ -19,7 +26,10 @@ func lastSharedAction(former, present *rights) (last uint64) {
 
 // oldestAction returns the revision from which the audit log is known to have forgotten nothing.
 func (r *rights) oldestAction() uint64 {
-	oldest := uint64(math.MaxUint64)
+	if r.hasAllActions {
+		return 0
+	}
+	oldest := noAction
 	for _, d := range r.decisions {
 		oldest = min(oldest, d.revision)
 	}
@@ -28,7 +38,7 @@ func (r *rights) oldestAction() uint64 {
 
 // firstOwnAction returns the revision of the first action that another catalog lacks, beginning at from.
 func (r *rights) firstOwnAction(other *rights, from uint64) uint64 {
-	first := uint64(math.MaxUint64)
+	first := noAction
 	for id, d := range r.decisions {
 		isShared := other.decisions[id].revision == d.revision
 		if d.revision >= from && !isShared {
@@ -38,8 +48,9 @@ func (r *rights) firstOwnAction(other *rights, from uint64) uint64 {
 	return first
 }
 
-// hasRevoked reports whether the audit log has an action that revokes a token, by its id or by its caller's name.
-func (r *rights) hasRevoked(k rowKey, token right) bool {
+// isRevokedByLostAction reports whether only the former audit log revokes a present token, by its id or by its caller's name.
+func isRevokedByLostAction(former, present *rights, k rowKey) bool {
+	token := present.rows[k]
 	var byID, byName string
 	switch k.table {
 	case "callers":
@@ -49,9 +60,10 @@ func (r *rights) hasRevoked(k rowKey, token right) bool {
 	default:
 		return false
 	}
-	for _, d := range r.decisions {
+	for id, d := range former.decisions {
 		isLaterNamesake := token.made.After(d.asked)
-		if d.action == byID || d.action == byName && !isLaterNamesake {
+		namesToken := d.action == byID || d.action == byName && !isLaterNamesake
+		if _, inBoth := present.decisions[id]; namesToken && !inBoth {
 			return true
 		}
 	}

@@ -55,7 +55,7 @@ func TestTheAuditLogsShowWhereCatalogsHaveParted(t *testing.T) {
 		},
 		map[uint64]string{20: "put role anew", 41: "put role anew", 51: "post auth_tokens root", 90: "put task followed"})
 	keys, p := repeated(former, present)
-	if !slices.Equal(keys, []string{"deleted", "job", "narrowed"}) || p.isUnknown || p.kept != 20 {
+	if !slices.Equal(keys, []string{"deleted", "job", "narrowed"}) || p.kept != 20 {
 		t.Errorf("it changes %q, after %+v", keys, p)
 	}
 }
@@ -78,5 +78,44 @@ func TestATokenThatTheFormerAuditLogNamesIsAlwaysRevokedAgain(t *testing.T) {
 	keys, p := repeated(former, present)
 	if !slices.Equal(keys, []string{"by-id", "by-name", "join"}) || !p.isUnknown {
 		t.Errorf("it revokes %q, after %+v", keys, p)
+	}
+}
+
+// The former catalog has followed its group, and so has an action from after the parting.
+func TestAFollowedActionIsNoCommonPast(t *testing.T) {
+	for name, tt := range map[string]struct {
+		actions      map[uint64]string
+		hasForgotten bool
+	}{
+		"the former log was empty":     {actions: map[uint64]string{41: "post auth_tokens root", 51: "put role clerk", 90: "put task a"}},
+		"the present log begins there": {actions: map[uint64]string{90: "put task a"}, hasForgotten: true},
+	} {
+		former := withAudit(map[rowKey]right{{"roles", "clerk"}: {written: 10, document: "wide"}}, map[uint64]string{90: "put task a"})
+		present := withAudit(
+			map[rowKey]right{{"roles", "clerk"}: {written: 50, document: "narrow"}, {"callers", "admin"}: tokenAt(40, "root")}, tt.actions)
+		former.hasAllActions, present.hasAllActions = true, !tt.hasForgotten
+		if keys, p := repeated(former, present); keys != nil || !p.isUnknown {
+			t.Errorf("%s: it changes %q, after %+v", name, keys, p)
+		}
+	}
+}
+
+// Without authentication, the audit log has only some actions.
+func TestAGapInTheAuditLogHidesNoRevocationAfterARecovery(t *testing.T) {
+	actions := map[uint64]string{20: "put role clerk"}
+	former, present := withAudit(nil, actions), withAudit(map[rowKey]right{{"tokens", "join"}: tokenAt(100, "")}, actions)
+	former.timeline, present.timeline = rivals()
+	present.recoveries = map[int64]recovery{1: {revision: 300}}
+	p := partingOf(former, present, false)
+	if lost, _ := lostRevocations(former, present, p); len(lost) != 1 || !p.isUnknown {
+		t.Errorf("got %+v, after %+v", lost, p)
+	}
+}
+
+func TestARevocationThatBothHaveHitsNoNamesake(t *testing.T) {
+	actions := map[uint64]string{20: "delete auth_token root"}
+	clockIsBehind := right{written: 50, made: timeOf(15), name: "root"}
+	if keys, _ := repeated(withAudit(nil, actions), withAudit(map[rowKey]right{{"callers", "admin"}: clockIsBehind}, actions)); keys != nil {
+		t.Errorf("it revokes %q", keys)
 	}
 }

@@ -46,17 +46,16 @@ func (s *Salvager) recordBound(h *heldCopy) error {
 	return nil
 }
 
-// recordBounds records the bounds of the copies of one id. It must be repeated unless it is complete.
-func (s *Salvager) recordBounds(latest *heldCopy) (complete bool) {
-	complete = true
-	for _, h := range latest.all {
-		if err := s.recordBound(h); err != nil {
-			s.Self.Log.Warn("a set-aside copy may have more than its group, and that is not recorded yet; retrying",
-				"group", h.Group, "id", h.ID(), "error", err)
-			complete = false
+// recordBounds records the bounds that are new.
+func (s *Salvager) recordBounds() {
+	for _, latest := range s.holds() {
+		for _, h := range latest.all {
+			if err := s.recordBound(h); err != nil {
+				s.Self.Log.Warn("a set-aside copy may have more than its group, and that is not recorded yet; retrying",
+					"group", h.Group, "id", h.ID(), "error", err)
+			}
 		}
 	}
-	return complete
 }
 
 // followRecovery lowers the bound of a single copy that may have more than a later recovery has kept.

@@ -70,16 +70,13 @@ func TestTheGroupConfirmsOrCorrectsEvidence(t *testing.T) {
 
 func TestACorrectionThatIsNotRecordedIsRepeated(t *testing.T) {
 	h, full := quarantined(), errors.New("the disk is full")
-	s := &Salvager{Self: nodetest.Process(t), Catalog: keeping{}, Ledger: ledgerFunc(func(uint64) error { return full })}
+	s := &Salvager{Self: nodetest.Process(t), Ledger: ledgerFunc(func(uint64) error { return full })}
 	s.held = h.all
-	h.Dir = "folder"
 	err := s.confirmEqual(h, partedAfter30())
 	if kept, _ := h.kept(&catalog.Catalog{}); kept != 30 || !errors.Is(err, full) {
 		t.Errorf("kept %d, error %v", kept, err)
 	}
-	if s.examine(t.Context(), withBank, nil) {
-		t.Error("nothing is left to do, although the disk is still full")
-	}
+	s.recordBounds() // the disk is still full
 
 	var recorded []uint64
 	s.Ledger = ledgerFunc(func(equal uint64) error {
@@ -87,8 +84,8 @@ func TestACorrectionThatIsNotRecordedIsRepeated(t *testing.T) {
 		return nil
 	})
 	for range 2 {
-		if isComplete := s.examine(t.Context(), withBank, nil); !isComplete || !slices.Equal(recorded, []uint64{30}) {
-			t.Errorf("is complete %t, recorded %v", isComplete, recorded)
+		if s.recordBounds(); !slices.Equal(recorded, []uint64{30}) {
+			t.Errorf("it has recorded %v", recorded)
 		}
 	}
 }
@@ -119,14 +116,14 @@ func TestAnOutvotedCopyIsNeverOneSampleTooMany(t *testing.T) {
 		h, group, cat := quarantined(), remoteGroup{timeline: tt.group}, tt.cat
 		h.Redundant = true
 		isRecorded := false
-		s := &Salvager{Replicas: group, Guard: group, Ledger: ledgerFunc(func(uint64) error {
+		s := &Salvager{held: h.all, Replicas: group, Guard: group, Ledger: ledgerFunc(func(uint64) error {
 			isRecorded = true
 			return nil
 		})}
 		if shares := s.sharesHistory(t.Context(), cat, h); shares != tt.goes || h.isSpare(cat) != tt.isSpare {
 			t.Errorf("%s: shares the history %t, is a spare %t", name, shares, h.isSpare(cat))
 		}
-		if s.recordBounds(h); isRecorded == tt.isSpare {
+		if s.recordBounds(); isRecorded == tt.isSpare {
 			t.Errorf("%s: that a parting is recorded is %t", name, isRecorded)
 		}
 	}
@@ -158,12 +155,12 @@ func TestASampleStaysIfARecoveryMayHaveKeptLess(t *testing.T) {
 		h, isRecorded := quarantined(), false
 		h.Shard, h.Redundant = 7, true
 		h.found.Store(&tt.found)
-		s := &Salvager{Ledger: ledgerFunc(func(uint64) error {
+		s := &Salvager{held: h.all, Ledger: ledgerFunc(func(uint64) error {
 			isRecorded = true
 			return nil
 		})}
 		h.followRecovery(keeping{revision: 40}.Current())
-		s.recordBounds(h)
+		s.recordBounds()
 		groupIsDeleted := &catalog.Catalog{}
 		if isSpare := h.isSpare(groupIsDeleted); isSpare == tt.stays || isRecorded != tt.stays {
 			t.Errorf("%s: is a spare %t, is recorded %t", name, isSpare, isRecorded)
@@ -190,6 +187,7 @@ func TestWhatALaterRecoveryHasKeptOutlastsTheGroup(t *testing.T) {
 			return nil
 		})}
 		s.examine(t.Context(), keeping{revision: 40}.Current(), h.all)
+		s.recordBounds()
 		if kept, _ := h.kept(&catalog.Catalog{}); kept != 40 || recorded != 40 {
 			t.Errorf("%s: the list begins after revision %d, and %d is recorded", name, kept, recorded)
 		}

@@ -16,9 +16,7 @@ type parting struct {
 	// or made before the time before. A zero time proves nothing.
 	seen   uint64
 	before time.Time
-	// isHidden means that they have parted at a place that their timelines don't show.
-	isHidden bool
-	// isUnknown means that their audit logs don't show it either.
+	// isUnknown means that they have parted at a place that their timelines don't show. The other fields are then estimates.
 	isUnknown bool
 }
 
@@ -52,21 +50,17 @@ func partingOf(former, present *rights, outvoted bool) parting {
 
 	// Both have used the same revisions for different transactions.
 	shared := former.timeline.Shares(present.timeline)
-	if shared != 0 && (outvoted || shared < p.kept) {
+	switch {
+	case outvoted && shared == 0:
+		// It cuts at 0 too, or else all later tokens would be revoked, even the admins'.
+		p.cutAt(lastSharedAction(former, present))
+	case shared != 0 && (outvoted || shared < p.kept):
 		p.cutAt(shared)
 	}
 
 	// Two catalogs that were both recovered use the same epochs again, so their primaries prove nothing.
 	hadRivals := !formerWasRecovered && former.timeline.PartsAtUnknownPlace(present.timeline)
-	p.isHidden = hadRivals || outvoted && mayHideParting(former.timeline, present.timeline)
-	if p.isHidden {
-		logged := lastSharedAction(former, present)
-		p.isUnknown = logged == 0
-		hasNoLimit := outvoted && shared == 0 // all later tokens would be revoked, even the admins'
-		if !p.isUnknown || hasNoLimit {
-			p.cutAt(logged)
-		}
-	}
+	p.isUnknown = hadRivals || outvoted && mayHideParting(former.timeline, present.timeline)
 
 	// What was made before a primary's time has a revision before that primary's first one.
 	for _, reign := range present.timeline.Reigns {

@@ -63,12 +63,11 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation, ove
 
 // knew reports whether the former catalog knew a row of the present one, or has revoked it anyway.
 func (s *search) knew(k rowKey) bool {
-	row := s.present.rows[k]
-	if s.hasSeen(k, row) {
+	if s.hasSeen(k, s.present.rows[k]) {
 		return true
 	}
 	_, stays := s.former.rows[k]
-	return s.isHidden && !stays && s.former.hasRevoked(k, row)
+	return s.isUnknown && !stays && isRevokedByLostAction(s.former, s.present, k)
 }
 
 // newDecisions returns the last revision of each action that only the present catalog knows.
@@ -173,7 +172,7 @@ func (s *search) remedyForRole(k rowKey) remedy {
 	if !stays {
 		return deletion(k, role+" is deleted again")
 	}
-	if s.isUnknown { // the present role may be the later one, and the narrower one
+	if s.isUnknown && was.written <= s.seen { // the present role may be the later one, and the narrower one
 		return remedy{what: role + " differs in the former catalog, and stays: check it"}
 	}
 	// Nothing can tell whether the former role is narrower, but it is the last decision.

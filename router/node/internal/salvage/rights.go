@@ -26,6 +26,8 @@ type rights struct {
 	decisions  map[string]decision // the successful actions in the audit log, by time and node
 	remembered map[string]uint64   // the counters of decisions, by action
 	redone     map[string][]string // the details of the audit log's lost revocations, by the id of their source
+	// hasAllActions means that the audit log has forgotten nothing.
+	hasAllActions bool
 }
 
 // rowKey names a row of the catalog. The table callers has the callers' tokens, and tokens has the join tokens.
@@ -146,6 +148,9 @@ func (r *rights) addRecovery(row catalogRow) {
 }
 
 func (r *rights) addAction(row catalogRow) {
+	if row.number("number") == 1 {
+		r.hasAllActions = true
+	}
 	action := row.text("action")
 	if action == redoneAction {
 		source := row.text("request")

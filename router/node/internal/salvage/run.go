@@ -28,6 +28,7 @@ func (s *Salvager) Run() {
 				settled = cat
 			}
 		}
+		s.recordBounds()
 		if isListComplete {
 			s.mu.Lock()
 			s.era = cat.Sites.Era

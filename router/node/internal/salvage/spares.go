@@ -26,9 +26,6 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*h
 		if result != deleted && !s.searchParts(cat, latest) {
 			complete = false
 		}
-		if result != deleted && !s.recordBounds(latest) {
-			complete = false
-		}
 		// Fresh data is held only now, so that the status never shows what is deleted at once.
 		if result != deleted && slices.Contains(fresh, latest) {
 			staying = append(staying, latest)
@@ -105,7 +102,7 @@ func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
 	return revision, known
 }
 
-// partsAtUnknownPlace reports whether the timelines have overruled the record, and have left no revision that is known to be kept.
+// partsAtUnknownPlace reports whether a comparison has overruled the record, and has left no revision that is known to be kept.
 func (h *heldCopy) partsAtUnknownPlace() bool {
 	most, isBounded := h.bound.get()
 	compared := h.compared.Load()
