@@ -1,6 +1,9 @@
 package salvage
 
-import "math"
+import (
+	"math"
+	"time"
+)
 
 // A timeline has only the last primaries. If two catalogs have parted before those, their audit logs often reach further back.
 
@@ -40,30 +43,48 @@ func (r *rights) oldestAction() uint64 {
 func (r *rights) firstOwnAction(other *rights, from uint64) uint64 {
 	first := noAction
 	for id, d := range r.decisions {
-		isShared := other.decisions[id].revision == d.revision
-		if d.revision >= from && !isShared {
+		if d.revision >= from && !other.hasAction(id, d) {
 			first = min(first, d.revision)
 		}
 	}
 	return first
 }
 
-// isRevokedByLostAction reports whether only the former audit log revokes a present token, by its id or by its caller's name.
-func isRevokedByLostAction(former, present *rights, k rowKey) bool {
-	token := present.rows[k]
-	var byID, byName string
-	switch k.table {
-	case "callers":
-		byID, byName = "delete auth_token "+k.key, "delete auth_token "+token.name
-	case "tokens":
-		byID = "delete token " + k.key
-	default:
-		return false
+// hasAction reports whether the audit log has another catalog's action. A node may record a lost action again, at another revision.
+func (r *rights) hasAction(id string, d decision) bool {
+	return r.decisions[id].revision == d.revision
+}
+
+// lastLost returns when an action was last asked for that only the former audit log has. found is false if there is none.
+func (s *search) lastLost(action string) (asked time.Time, found bool) {
+	for id, d := range s.former.decisions {
+		if d.action == action && !s.present.hasAction(id, d) && !d.asked.Before(asked) {
+			asked, found = d.asked, true
+		}
 	}
-	for id, d := range former.decisions {
-		isLaterNamesake := token.made.After(d.asked)
-		namesToken := d.action == byID || d.action == byName && !isLaterNamesake
-		if _, inBoth := present.decisions[id]; namesToken && !inBoth {
+	return asked, found
+}
+
+// isRevokedByLostAction reports whether only the former audit log revokes a present token, by its id or by its caller's name.
+func (s *search) isRevokedByLostAction(k rowKey) bool {
+	switch k.table {
+	case "tokens":
+		_, byID := s.lastLost("delete token " + k.key)
+		return byID
+	case "callers":
+		token := s.present.rows[k]
+		_, byID := s.lastLost("delete auth_token " + k.key)
+		asked, byName := s.lastLost("delete auth_token " + token.name)
+		isNamesake := token.made.After(asked) || s.followsRecovery(token)
+		return byID || byName && !isNamesake
+	}
+	return false
+}
+
+// followsRecovery reports whether a token was made after a recovery that the former catalog doesn't know.
+func (s *search) followsRecovery(token right) bool {
+	for shard, r := range s.present.recoveries {
+		if _, inBoth := s.former.recoveries[shard]; !inBoth && !token.made.Before(r.made) {
 			return true
 		}
 	}

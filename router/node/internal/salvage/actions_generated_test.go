@@ -43,7 +43,7 @@ func (b *branch) act(logSize int) {
 		maps.DeleteFunc(b.rows, func(_ rowKey, row right) bool { return row.name == name })
 	case 2:
 		action = "put role " + name
-		b.rows[role], b.touched[role] = right{written: b.Revision, document: unique}, true
+		b.rows[role], b.touched[role] = right{revision: b.Revision, written: b.Revision, document: unique}, true
 	default:
 		action = "delete role " + name
 		delete(b.rows, role)

@@ -50,7 +50,7 @@ func TestTheAuditLogsShowWhereCatalogsHaveParted(t *testing.T) {
 			{"roles", "deleted"}:  {written: 10},
 			{"roles", "narrowed"}: {written: 11, document: "wide"},
 			{"tasks", "job"}:      {written: 12},
-			{"roles", "anew"}:     {written: 40, document: "other"},
+			{"roles", "anew"}:     {revision: 40, written: 40, document: "other"},
 			{"callers", "admin"}:  tokenAt(50, "root"),
 		},
 		map[uint64]string{20: "put role anew", 41: "put role anew", 51: "post auth_tokens root", 90: "put task followed"})
@@ -92,7 +92,7 @@ func TestAFollowedActionIsNoCommonPast(t *testing.T) {
 	} {
 		former := withAudit(map[rowKey]right{{"roles", "clerk"}: {written: 10, document: "wide"}}, map[uint64]string{90: "put task a"})
 		present := withAudit(
-			map[rowKey]right{{"roles", "clerk"}: {written: 50, document: "narrow"}, {"callers", "admin"}: tokenAt(40, "root")}, tt.actions)
+			map[rowKey]right{{"roles", "clerk"}: {revision: 50, written: 50, document: "narrow"}, {"callers", "admin"}: tokenAt(40, "root")}, tt.actions)
 		former.hasAllActions, present.hasAllActions = true, !tt.hasForgotten
 		if keys, p := repeated(former, present); keys != nil || !p.isUnknown {
 			t.Errorf("%s: it changes %q, after %+v", name, keys, p)
@@ -117,5 +117,60 @@ func TestARevocationThatBothHaveHitsNoNamesake(t *testing.T) {
 	clockIsBehind := right{written: 50, made: timeOf(15), name: "root"}
 	if keys, _ := repeated(withAudit(nil, actions), withAudit(map[rowKey]right{{"callers", "admin"}: clockIsBehind}, actions)); keys != nil {
 		t.Errorf("it revokes %q", keys)
+	}
+}
+
+func TestATokenFromAfterARecoveryIsANamesake(t *testing.T) {
+	former := withAudit(nil, map[uint64]string{400: "delete auth_token root"}) // its majority has gone on
+	present := withAudit(map[rowKey]right{{"callers", "admin"}: {written: 1_000_310, made: timeOf(310), name: "root"}}, nil)
+	present.recoveries = map[int64]recovery{1: {revision: 300, made: timeOf(305)}}
+	if keys, _ := repeated(former, present); keys != nil {
+		t.Errorf("it revokes %q", keys)
+	}
+}
+
+// A node records an action again if the catalog has lost the record. That doesn't repeat the action.
+func TestARepeatedRecordIsNoRepeatedRevocation(t *testing.T) {
+	former, present := withAudit(nil, nil), withAudit(map[rowKey]right{{"callers", "id"}: tokenAt(10, "leaver")}, nil)
+	former.decisions["same"] = decision{action: "delete auth_token leaver", revision: 30, asked: timeOf(29)}
+	present.decisions["same"] = decision{action: "delete auth_token leaver", revision: 35, asked: timeOf(29)}
+	if keys, _ := repeated(former, present); len(keys) != 1 {
+		t.Errorf("it revokes %q", keys)
+	}
+}
+
+func TestALogThatHasForgottenNothingIsComparedFromItsBeginning(t *testing.T) {
+	former := withAudit(nil, map[uint64]string{90: "put task a", 95: "put task b"})
+	present := withAudit(nil, map[uint64]string{41: "post auth_tokens root", 90: "put task a"})
+	former.hasAllActions = true
+	if got := lastSharedAction(former, present); got != 0 {
+		t.Errorf("got revision %d", got)
+	}
+}
+
+// Two copies of the catalog were outvoted together, and one has got further.
+func TestTheLaterOfTwoLostVersionsOfARoleCounts(t *testing.T) {
+	k := rowKey{"roles", "clerk"}
+	restored := right{revision: 60, written: 33, document: "wide"}
+	for version, isChanged := range map[uint64]bool{25: false, 45: true} {
+		former := withAudit(map[rowKey]right{k: {written: version, document: "narrow"}}, nil)
+		lost, _ := lostRevocations(former, withAudit(map[rowKey]right{k: restored}, nil), parting{kept: 20, seen: 20})
+		if isChanged != (len(lost) == 1) || isChanged && lost[0].steps == nil {
+			t.Errorf("with version %d: got %+v", version, lost)
+		}
+	}
+}
+
+func TestARoleThatNothingDecidesAboutIsReported(t *testing.T) {
+	old := right{revision: 10, written: 10, document: "wide"}
+	former := withAudit(
+		map[rowKey]right{{"roles", "changed"}: {written: 33, document: "narrow"}, {"roles", "equal"}: old},
+		map[uint64]string{34: "put role changed", 36: "delete role deleted", 38: "delete role anew"})
+	present := withAudit(
+		map[rowKey]right{{"roles", "changed"}: old, {"roles", "deleted"}: old, {"roles", "equal"}: old, {"roles", "anew"}: old, {"roles", "new"}: old},
+		map[uint64]string{900: "put role anew"})
+	lost, _ := lostRevocations(former, present, parting{isUnknown: true})
+	if len(lost) != 2 || lost[0].key != "changed" || lost[1].key != "deleted" || lost[0].steps != nil || lost[1].steps != nil {
+		t.Errorf("got %+v, want two reports", lost)
 	}
 }

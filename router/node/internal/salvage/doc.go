@@ -13,7 +13,7 @@
 // Timelines (equal.go) and later recoveries can show that a copy has lost more than that (bound.go).
 //
 // A former catalog may have revocations that the cluster has lost. The node reads the rights of both
-// catalogs (rights.go), finds where they part (parting.go, actions.go), compares them (revocations.go),
+// catalogs (rights.go), finds where they part (parting.go, actions.go), compares them (revocations.go, roles.go),
 // and repeats what is missing (revoke.go).
 //
 // A removed node can't answer. The catalog remembers what it had set aside (removed.go), and a Folder reads its

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"lockstep/engine"
 	"lockstep/router/api"
@@ -68,26 +70,40 @@ func TestTheGroupConfirmsOrCorrectsEvidence(t *testing.T) {
 	}
 }
 
-func TestACorrectionThatIsNotRecordedIsRepeated(t *testing.T) {
-	h, full := quarantined(), errors.New("the disk is full")
-	s := &Salvager{Self: nodetest.Process(t), Ledger: ledgerFunc(func(uint64) error { return full })}
-	s.held = h.all
-	err := s.confirmEqual(h, partedAfter30())
-	if kept, _ := h.kept(&catalog.Catalog{}); kept != 30 || !errors.Is(err, full) {
-		t.Errorf("kept %d, error %v", kept, err)
-	}
-	s.recordBounds() // the disk is still full
+// idleNode has a catalog that never changes, and no new data.
+type idleNode struct {
+	Catalog
+	Reconciler
+}
 
-	var recorded []uint64
-	s.Ledger = ledgerFunc(func(equal uint64) error {
-		recorded = append(recorded, equal)
-		return nil
-	})
-	for range 2 {
-		if s.recordBounds(); !slices.Equal(recorded, []uint64{30}) {
-			t.Errorf("it has recorded %v", recorded)
+func (idleNode) Current() *catalog.Catalog { return withBank }
+
+func (idleNode) LostCopies(uint64) ([]reconcile.LostCopy, bool, error) { return nil, true, nil }
+
+func TestACorrectionThatIsNotRecordedIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, full := quarantined(), errors.New("the disk is full")
+		h.Dir = "folder"
+		var attempts []uint64
+		s := &Salvager{Self: nodetest.Process(t), Catalog: idleNode{}, Reconciler: idleNode{}, held: h.all}
+		s.Ledger = ledgerFunc(func(equal uint64) error {
+			if attempts = append(attempts, equal); len(attempts) < 3 {
+				return full
+			}
+			return nil
+		})
+		err := s.confirmEqual(h, partedAfter30())
+		if kept, _ := h.kept(withBank); kept != 30 || !errors.Is(err, full) {
+			t.Errorf("kept %d, error %v", kept, err)
 		}
-	}
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.Self.Ctx = ctx
+		if s.Run(); !slices.Equal(attempts, []uint64{30, 30, 30}) {
+			t.Errorf("it has tried to record %v, want two failures and one success", attempts)
+		}
+	})
 }
 
 // remoteGroup is a group without a copy on this node.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 )
 
@@ -44,9 +43,6 @@ type search struct {
 func lostRevocations(former, present *rights, p parting) (lost []revocation, overruled map[string]uint64) {
 	s := search{former: former, present: present, parting: p, latest: newDecisions(former, present, p), overruled: map[string]uint64{}}
 	for _, k := range present.revocableRows() {
-		if !s.knew(k) {
-			continue
-		}
 		r := s.remedyFor(k)
 		if r.what != "" {
 			lost = append(lost, revocation{rowKey: k, remedy: r, has: present.rows[k].revision, with: former.rows[k]})
@@ -63,11 +59,15 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation, ove
 
 // knew reports whether the former catalog knew a row of the present one, or has revoked it anyway.
 func (s *search) knew(k rowKey) bool {
-	if s.hasSeen(k, s.present.rows[k]) {
+	now := s.present.rows[k]
+	was, stays := s.former.rows[k]
+	switch {
+	case s.hasSeen(k, now):
 		return true
+	case stays:
+		return k.table == "roles" && now.isRestored() && now.written < was.written
 	}
-	_, stays := s.former.rows[k]
-	return s.isUnknown && !stays && isRevokedByLostAction(s.former, s.present, k)
+	return s.isUnknown && s.isRevokedByLostAction(k)
 }
 
 // newDecisions returns the last revision of each action that only the present catalog knows.
@@ -107,10 +107,14 @@ func (r *rights) revocableRows() []rowKey {
 	return keys
 }
 
-// remedyFor compares a row that the former catalog has seen. If that catalog lacks the row, it has deleted it.
+// remedyFor compares a row. If the former catalog knew the row and lacks it, it has deleted it.
 func (s *search) remedyFor(k rowKey) remedy {
 	_, stays := s.former.rows[k]
-	switch {
+	switch knew := s.knew(k); {
+	case !knew && k.table == "roles":
+		return s.reportOnRole(k)
+	case !knew:
+		return remedy{}
 	case k.table == "counters":
 		return s.remedyForSwitch(k)
 	case k.table == "roles":
@@ -154,39 +158,6 @@ func (s *search) remedyForDeletedTask(k rowKey) remedy {
 	return r
 }
 
-func (s *search) remedyForRole(k rowKey) remedy {
-	now := s.present.rows[k]
-	was, stays := s.former.rows[k]
-	isUnchanged := stays && was.document == now.document && was.whole == now.whole
-	if isUnchanged {
-		return remedy{}
-	}
-	if s.overrule("put role " + k.key) {
-		return remedy{}
-	}
-	role := "role " + k.key
-	needsLaterFormat := stays && s.former.Format > s.present.Format
-	if needsLaterFormat || s.isGrantedAnew(k.key) {
-		return remedy{what: role + " had been changed or deleted, but stays because it was granted anew or needs a later format: check it"}
-	}
-	if !stays {
-		return deletion(k, role+" is deleted again")
-	}
-	if s.isUnknown && was.written <= s.seen { // the present role may be the later one, and the narrower one
-		return remedy{what: role + " differs in the former catalog, and stays: check it"}
-	}
-	// Nothing can tell whether the former role is narrower, but it is the last decision.
-	// It keeps its version, so that a former catalog which has more can still change it.
-	set := step{"document": "params.document", "version": "params.version"}
-	if was.whole != now.whole {
-		set["whole"] = "params.whole"
-	}
-	return remedy{
-		what:  role + " is changed again",
-		steps: []step{{"update": step{"table": k.table, "key": []string{"params.key"}, "set": set}}},
-	}
-}
-
 // overrule notes an action in s.overruled if an operator took it after the catalogs parted, and reports whether one did.
 func (s *search) overrule(action string) bool {
 	// An earlier action only seems new, because the former catalog's full audit log has forgotten it.
@@ -203,22 +174,6 @@ func (s *search) lastOldAction() uint64 {
 		return min(s.kept, s.former.oldestAction())
 	}
 	return s.kept
-}
-
-// isGrantedAnew reports whether a token or task has a role that it got after the catalogs parted.
-func (s *search) isGrantedAnew(role string) bool {
-	for _, token := range s.present.Directory().Tokens {
-		k := rowKey{"callers", token.ID}
-		_, inBoth := s.former.rows[k]
-		isNew := !inBoth && !s.knew(k)
-		hasRole := slices.ContainsFunc(token.Grants, func(g callers.Grant) bool { return g.Role == role })
-		if isNew && hasRole {
-			return true
-		}
-	}
-	return slices.ContainsFunc(s.present.Tasks, func(t catalog.Task) bool {
-		return t.Version > s.seen && t.Definition.Role == role
-	})
 }
 
 // lostActions describes the first successful actions that only the former catalog's audit log has.

@@ -46,6 +46,13 @@ type right struct {
 	on bool // of a switch
 }
 
+// isRestored reports whether a role has its document from a former catalog. Only then is its version not its revision.
+func (r right) isRestored() bool { return r.written != r.revision }
+
+func (r right) hasDocumentOf(other right) bool {
+	return r.document == other.document && r.whole == other.whole
+}
+
 // recovery is a recovery of the catalog.
 type recovery struct {
 	revision uint64 // what its plan kept at least

@@ -1,0 +1,74 @@
+package salvage
+
+import (
+	"slices"
+
+	"lockstep/router/callers"
+	"lockstep/router/node/catalog"
+)
+
+func (s *search) remedyForRole(k rowKey) remedy {
+	now := s.present.rows[k]
+	was, stays := s.former.rows[k]
+	if stays && was.hasDocumentOf(now) {
+		return remedy{}
+	}
+	if s.overrule("put role " + k.key) {
+		return remedy{}
+	}
+	role := "role " + k.key
+	needsLaterFormat := stays && s.former.Format > s.present.Format
+	if needsLaterFormat || s.isGrantedAnew(k.key) {
+		return remedy{what: role + " had been changed or deleted, but stays because it was granted anew or needs a later format: check it"}
+	}
+	if !stays {
+		return deletion(k, role+" is deleted again")
+	}
+	if s.isUnknown && was.written <= s.seen { // the present role may be the later one, and the narrower one
+		return doubtAbout(k)
+	}
+	// Nothing can tell whether the former role is narrower, but it is the last decision.
+	// It keeps its version, so that a former catalog which has more can still change it.
+	set := step{"document": "params.document", "version": "params.version"}
+	if was.whole != now.whole {
+		set["whole"] = "params.whole"
+	}
+	return remedy{
+		what:  role + " is changed again",
+		steps: []step{{"update": step{"table": k.table, "key": []string{"params.key"}, "set": set}}},
+	}
+}
+
+// reportOnRole reports a lost decision about a role that may be the later one, although the former catalog isn't known to have seen the role.
+func (s *search) reportOnRole(k rowKey) remedy {
+	now := s.present.rows[k]
+	was, stays := s.former.rows[k]
+	_, wasDeleted := s.lastLost("delete role " + k.key)
+	wasChanged := was.written > s.seen && !was.hasDocumentOf(now) && !now.isRestored()
+	isLost := stays && wasChanged || !stays && wasDeleted
+	isDecidedAnew := s.latest["put role "+k.key] > s.lastOldAction()
+	if isLost && !isDecidedAnew {
+		return doubtAbout(k)
+	}
+	return remedy{}
+}
+
+func doubtAbout(role rowKey) remedy {
+	return remedy{what: "role " + role.key + " differs in the former catalog, and stays: check it"}
+}
+
+// isGrantedAnew reports whether a token or task has a role that it got after the catalogs parted.
+func (s *search) isGrantedAnew(role string) bool {
+	for _, token := range s.present.Directory().Tokens {
+		k := rowKey{"callers", token.ID}
+		_, inBoth := s.former.rows[k]
+		isNew := !inBoth && !s.knew(k)
+		hasRole := slices.ContainsFunc(token.Grants, func(g callers.Grant) bool { return g.Role == role })
+		if isNew && hasRole {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.present.Tasks, func(t catalog.Task) bool {
+		return t.Version > s.seen && t.Definition.Role == role
+	})
+}
