@@ -55,10 +55,15 @@ func (r *rights) hasAction(id string, d decision) bool {
 	return r.decisions[id].revision == d.revision
 }
 
+// isLost reports whether the present catalog has never had an action of the former one, as far as anything tells.
+func (p parting) isLost(present *rights, id string, d decision) bool {
+	return d.revision > p.surelyKept() && !present.hasAction(id, d)
+}
+
 // lastLost returns when an action was last asked for that only the former audit log has. found is false if there is none.
 func (s *search) lastLost(action string) (asked time.Time, found bool) {
 	for id, d := range s.former.decisions {
-		if d.action == action && !s.present.hasAction(id, d) && !d.asked.Before(asked) {
+		if d.action == action && s.isLost(s.present, id, d) && !d.asked.Before(asked) {
 			asked, found = d.asked, true
 		}
 	}

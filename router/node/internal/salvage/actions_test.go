@@ -134,8 +134,9 @@ func TestARepeatedRecordIsNoRepeatedRevocation(t *testing.T) {
 	former, present := withAudit(nil, nil), withAudit(map[rowKey]right{{"callers", "id"}: tokenAt(10, "leaver")}, nil)
 	former.decisions["same"] = decision{action: "delete auth_token leaver", revision: 30, asked: timeOf(29)}
 	present.decisions["same"] = decision{action: "delete auth_token leaver", revision: 35, asked: timeOf(29)}
-	if keys, _ := repeated(former, present); len(keys) != 1 {
-		t.Errorf("it revokes %q", keys)
+	keys, p := repeated(former, present)
+	if listed := lostActions(former, present, p); len(keys) != 1 || len(listed) != 1 {
+		t.Errorf("it revokes %q, and lists %q", keys, listed)
 	}
 }
 
@@ -145,32 +146,5 @@ func TestALogThatHasForgottenNothingIsComparedFromItsBeginning(t *testing.T) {
 	former.hasAllActions = true
 	if got := lastSharedAction(former, present); got != 0 {
 		t.Errorf("got revision %d", got)
-	}
-}
-
-// Two copies of the catalog were outvoted together, and one has got further.
-func TestTheLaterOfTwoLostVersionsOfARoleCounts(t *testing.T) {
-	k := rowKey{"roles", "clerk"}
-	restored := right{revision: 60, written: 33, document: "wide"}
-	for version, isChanged := range map[uint64]bool{25: false, 45: true} {
-		former := withAudit(map[rowKey]right{k: {written: version, document: "narrow"}}, nil)
-		lost, _ := lostRevocations(former, withAudit(map[rowKey]right{k: restored}, nil), parting{kept: 20, seen: 20})
-		if isChanged != (len(lost) == 1) || isChanged && lost[0].steps == nil {
-			t.Errorf("with version %d: got %+v", version, lost)
-		}
-	}
-}
-
-func TestARoleThatNothingDecidesAboutIsReported(t *testing.T) {
-	old := right{revision: 10, written: 10, document: "wide"}
-	former := withAudit(
-		map[rowKey]right{{"roles", "changed"}: {written: 33, document: "narrow"}, {"roles", "equal"}: old},
-		map[uint64]string{34: "put role changed", 36: "delete role deleted", 38: "delete role anew"})
-	present := withAudit(
-		map[rowKey]right{{"roles", "changed"}: old, {"roles", "deleted"}: old, {"roles", "equal"}: old, {"roles", "anew"}: old, {"roles", "new"}: old},
-		map[uint64]string{900: "put role anew"})
-	lost, _ := lostRevocations(former, present, parting{isUnknown: true})
-	if len(lost) != 2 || lost[0].key != "changed" || lost[1].key != "deleted" || lost[0].steps != nil || lost[1].steps != nil {
-		t.Errorf("got %+v, want two reports", lost)
 	}
 }

@@ -70,7 +70,7 @@ func TestNothingCountsAsKeptIfCatalogsHavePartedSomewhere(t *testing.T) {
 func TestAnUnknownPartingChangesNoRole(t *testing.T) {
 	k := rowKey{"roles", "clerk"}
 	former := &rights{Catalog: &catalog.Catalog{}, rows: map[rowKey]right{k: {written: 20, document: "wide"}}}
-	present := &rights{Catalog: &catalog.Catalog{}, rows: map[rowKey]right{k: {written: 200, document: "narrow"}}}
+	present := &rights{Catalog: &catalog.Catalog{}, rows: map[rowKey]right{k: {revision: 200, written: 200, document: "narrow"}}}
 	p := parting{kept: 300, seen: 300, isUnknown: true}
 	if lost, _ := lostRevocations(former, present, p); len(lost) != 1 || lost[0].steps != nil {
 		t.Errorf("got %+v, want only a report", lost)

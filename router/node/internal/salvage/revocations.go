@@ -65,7 +65,7 @@ func (s *search) knew(k rowKey) bool {
 	case s.hasSeen(k, now):
 		return true
 	case stays:
-		return k.table == "roles" && now.isRestored() && now.written < was.written
+		return k.table == "roles" && was.supersedes(now)
 	}
 	return s.isUnknown && s.isRevokedByLostAction(k)
 }
@@ -180,8 +180,7 @@ func (s *search) lastOldAction() uint64 {
 func lostActions(former, present *rights, p parting) (notes []string) {
 	var lost []decision
 	for id, d := range former.decisions {
-		_, inBoth := present.decisions[id]
-		if d.revision > p.surelyKept() && !inBoth {
+		if p.isLost(present, id, d) {
 			lost = append(lost, d)
 		}
 	}

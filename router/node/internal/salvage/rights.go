@@ -49,6 +49,11 @@ type right struct {
 // isRestored reports whether a role has its document from a former catalog. Only then is its version not its revision.
 func (r right) isRestored() bool { return r.written != r.revision }
 
+// supersedes reports whether a former role is a later version than one that another former catalog has restored.
+func (r right) supersedes(present right) bool {
+	return present.isRestored() && present.written < r.written
+}
+
 func (r right) hasDocumentOf(other right) bool {
 	return r.document == other.document && r.whole == other.whole
 }

@@ -10,7 +10,7 @@ import (
 func (s *search) remedyForRole(k rowKey) remedy {
 	now := s.present.rows[k]
 	was, stays := s.former.rows[k]
-	if stays && was.hasDocumentOf(now) {
+	if stays && was.hasDocumentOf(now) && !was.supersedes(now) {
 		return remedy{}
 	}
 	if s.overrule("put role " + k.key) {
@@ -24,7 +24,8 @@ func (s *search) remedyForRole(k rowKey) remedy {
 	if !stays {
 		return deletion(k, role+" is deleted again")
 	}
-	if s.isUnknown && was.written <= s.seen { // the present role may be the later one, and the narrower one
+	presentMayBeLater := s.isUnknown && was.written <= s.seen || now.isRestored() && !was.supersedes(now)
+	if presentMayBeLater { // and it may be the narrower one
 		return doubtAbout(k)
 	}
 	// Nothing can tell whether the former role is narrower, but it is the last decision.
@@ -39,22 +40,21 @@ func (s *search) remedyForRole(k rowKey) remedy {
 	}
 }
 
-// reportOnRole reports a lost decision about a role that may be the later one, although the former catalog isn't known to have seen the role.
+// reportOnRole is for a role that the former catalog is not known to have seen. A lost decision about it may still be the later one.
 func (s *search) reportOnRole(k rowKey) remedy {
 	now := s.present.rows[k]
 	was, stays := s.former.rows[k]
 	_, wasDeleted := s.lastLost("delete role " + k.key)
 	wasChanged := was.written > s.seen && !was.hasDocumentOf(now) && !now.isRestored()
 	isLost := stays && wasChanged || !stays && wasDeleted
-	isDecidedAnew := s.latest["put role "+k.key] > s.lastOldAction()
-	if isLost && !isDecidedAnew {
+	if isLost && !s.overrule("put role "+k.key) {
 		return doubtAbout(k)
 	}
 	return remedy{}
 }
 
 func doubtAbout(role rowKey) remedy {
-	return remedy{what: "role " + role.key + " differs in the former catalog, and stays: check it"}
+	return remedy{what: "role " + role.key + " was changed or deleted in the former catalog, but stays because nothing tells which decision is the later one: check it"}
 }
 
 // isGrantedAnew reports whether a token or task has a role that it got after the catalogs parted.
