@@ -168,9 +168,12 @@ func TestSlowAnOutvotedCoordinatorAbortsNoPartUnnoticed(t *testing.T) {
 }
 
 func (o *outvoting) recoverFromN3() {
+	n4 := o.nodes[3]
 	o.n2.crash()
+	n4.stop() // it may have got the vote of a node that was away, and would then be a majority with n3
 	o.n3.answerHas("", "/v1/groups/system/recover", `"token"`)
 	o.n3.rebuild("system")
+	n4.start()
 	o.n3.answerHas("", "/v1/groups/us/recover", `"token"`)
 	o.n3.rebuild("us")
 }
