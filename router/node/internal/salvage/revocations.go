@@ -74,9 +74,12 @@ func (s *search) knew(k rowKey) bool {
 func newDecisions(former, present *rights, p parting) map[string]uint64 {
 	latest := map[string]uint64{}
 	known := map[decision]bool{}
-	for _, d := range former.decisions {
+	for id, d := range former.decisions {
 		if d.revision <= p.seen { // each has its own later revisions
 			known[decision{action: d.action, revision: d.revision}] = true
+		}
+		if again, inBoth := present.decisions[id]; inBoth { // a repeated record is no new decision
+			known[decision{action: again.action, revision: again.revision}] = true
 		}
 	}
 	for action, revision := range present.remembered {

@@ -10,11 +10,15 @@ import (
 func (s *search) remedyForRole(k rowKey) remedy {
 	now := s.present.rows[k]
 	was, stays := s.former.rows[k]
-	if stays && was.hasDocumentOf(now) && !was.supersedes(now) {
+	isEqual := stays && was.hasDocumentOf(now)
+	if isEqual && !was.supersedes(now) {
 		return remedy{}
 	}
 	if s.overrule("put role " + k.key) {
 		return remedy{}
+	}
+	if isEqual {
+		return restoration(k, was, now) // so that no version in between replaces it
 	}
 	role := "role " + k.key
 	needsLaterFormat := stays && s.former.Format > s.present.Format
@@ -28,14 +32,17 @@ func (s *search) remedyForRole(k rowKey) remedy {
 	if presentMayBeLater { // and it may be the narrower one
 		return doubtAbout(k)
 	}
-	// Nothing can tell whether the former role is narrower, but it is the last decision.
-	// It keeps its version, so that a former catalog which has more can still change it.
+	return restoration(k, was, now) // nothing can tell whether the former role is narrower, but it is the last decision
+}
+
+// restoration keeps the former role's version, so that a former catalog which has more can still change it.
+func restoration(k rowKey, was, now right) remedy {
 	set := step{"document": "params.document", "version": "params.version"}
 	if was.whole != now.whole {
 		set["whole"] = "params.whole"
 	}
 	return remedy{
-		what:  role + " is changed again",
+		what:  "role " + k.key + " is changed again",
 		steps: []step{{"update": step{"table": k.table, "key": []string{"params.key"}, "set": set}}},
 	}
 }

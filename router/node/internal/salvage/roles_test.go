@@ -41,3 +41,24 @@ func TestARoleThatNothingDecidesAboutIsReported(t *testing.T) {
 		t.Errorf("it remembers %v, so the new decision would be forgotten with the audit log", overruled)
 	}
 }
+
+// Another former catalog has taken the repeated record for a new decision.
+func TestALostActionNeverOverrulesItself(t *testing.T) {
+	former := &rights{decisions: map[string]decision{"same": {action: "put role clerk", revision: 30}}}
+	present := &rights{
+		decisions:  map[string]decision{"same": {action: "put role clerk", revision: 35}},
+		remembered: map[string]uint64{"put role clerk": 35},
+	}
+	if got := newDecisions(former, present, parting{kept: 20, seen: 20}); len(got) > 0 {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestAnEqualRoleIsNeverInDoubt(t *testing.T) {
+	k := rowKey{"roles", "clerk"}
+	former := withAudit(map[rowKey]right{k: {written: 45, document: "same"}}, nil)
+	present := withAudit(map[rowKey]right{k: {revision: 60, written: 33, document: "same"}}, nil)
+	if lost, _ := lostRevocations(former, present, parting{seen: 50, isUnknown: true}); len(lost) != 1 || lost[0].steps == nil {
+		t.Errorf("got %+v, want that only its version rises", lost)
+	}
+}
