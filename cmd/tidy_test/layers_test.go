@@ -193,7 +193,6 @@ var layers = []string{
 	"engine/record",
 	"engine/store",
 	"txlog/outfile",
-	"txlog/system",
 	"engine/prose",
 	"txlog/sleep",
 	"router/testkit/...",
@@ -201,6 +200,7 @@ var layers = []string{
 	"cmd/lockstep/documents",
 	"testdata/call",
 	"txlog/testkit/...",
+	"txlog/system",
 }
 
 // forbidden lists imports that the layers would allow, but that would make packages depend on each

@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"lockstep/router/node"
 	"lockstep/router/node/datadir"
 	"lockstep/router/order"
+	"lockstep/txlog/system"
 	"lockstep/txlog/testkit/ports"
 )
 
@@ -159,7 +159,7 @@ func TestCheckingAConfigurationDisturbsNobody(t *testing.T) {
 	if f := node.CheckConfig(t.Context(), &c); len(f.Wrong)+len(f.Notes) > 0 {
 		t.Fatalf("before the node runs: %+v", f)
 	}
-	other, err := net.Listen("tcp", c.HTTP)
+	other, err := system.Listen(c.HTTP)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,8 @@ package peer
 import (
 	"context"
 	"net"
+
+	"lockstep/txlog/system"
 )
 
 // Sockets opens listeners and connections. A simulation replaces TCP with its own network.
@@ -15,7 +17,7 @@ type Sockets interface {
 type TCP struct{}
 
 // Listen opens a port.
-func (TCP) Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+func (TCP) Listen(addr string) (net.Listener, error) { return system.Listen(addr) }
 
 // Dial connects to a port.
 func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {

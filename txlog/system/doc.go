@@ -1,6 +1,6 @@
-// Package system hides how Unix and Windows differ in files, text, locks and error numbers.
+// Package system hides how Unix and Windows differ in files, text, locks, ports and error numbers.
 //
-// On Unix each function is the plain system call. On Windows:
+// On Unix most functions are the plain system call. On Windows:
 //
 //   - A folder can only be synced through a handle that may write.
 //   - A file can't be renamed, replaced or removed while it is open. Callers close their own files

@@ -127,7 +127,7 @@ func DataFolder(port int) (string, error) {
 func (o *Options) checkPorts() error {
 	for i := range o.Nodes {
 		for _, port := range []int{o.Port + i, o.Port + raftOffset + i} {
-			l, err := net.Listen("tcp", address(port))
+			l, err := system.Listen(address(port))
 			if err != nil {
 				return fmt.Errorf("port %d is in use, and node n%d needs it: stop the process that listens there, or choose other ports with --port: %w", port, i+1, err)
 			}

@@ -12,6 +12,8 @@ import (
 	"net"
 	"strconv"
 	"sync"
+
+	"lockstep/txlog/system"
 )
 
 const (
@@ -115,7 +117,7 @@ func (b *taken) free(port int) bool {
 	if port >= b.start+blockSize || b.promised[port-b.start] || b.held[port-b.start] {
 		return false
 	}
-	l, err := net.Listen("tcp", Address(port))
+	l, err := system.Listen(Address(port))
 	if err != nil {
 		return false
 	}
