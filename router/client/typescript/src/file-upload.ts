@@ -69,7 +69,7 @@ export async function upload(
   const limit = new Limit();
   let parted = false;
   try {
-    for (let first = 0, size = leastPart; ; ) {
+    for (let first = 0, size = leastPart; ;) {
       const { body, last } = await parts.next(Math.min(size, limit.most));
       const end = first + body.length;
       const range = { "content-range": `bytes ${first}-${end - 1}/${last ? end : (parts.total ?? "*")}` };

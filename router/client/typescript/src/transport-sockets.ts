@@ -163,7 +163,7 @@ export class ChunkedAnswer implements HttpResponse {
   add(more: Buffer): boolean {
     const bytes = this.#rest.length > 0 ? Buffer.concat([this.#rest, more]) : more;
     this.#rest = empty;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#lacking > 0) {
         const chunk = bytes.subarray(at, at + this.#lacking);
         at += chunk.length;

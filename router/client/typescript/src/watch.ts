@@ -160,7 +160,7 @@ export class Watches {
   }
 
   async #follow(watchers: Watcher[], outage: Outage, signal: AbortSignal): Promise<void> {
-    for (let renewing = false; !signal.aborted; ) {
+    for (let renewing = false; !signal.aborted;) {
       const least = this.#revision;
       try {
         const { revision, results } = await this.#ask(watchers, renewing, outage, signal);

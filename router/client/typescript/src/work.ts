@@ -118,7 +118,7 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
   /** Handles a batch, and further ones as long as they come without waiting. */
   const drain = async (first?: Batch) => {
     let handled: Batch | undefined; // not acknowledged yet
-    for (let present = first; present; ) {
+    for (let present = first; present;) {
       const fetching = settings.fetchAhead ? fetchAfter(handled) : undefined;
       await present.process(handle);
       let next: Batch | undefined = await fetching;

@@ -21,7 +21,7 @@ async function parse(bytes, nextSize) {
   const answer = new ChunkedAnswer(ignore, ignore);
   const chunks = [];
   try {
-    for (let at = 0, ended = false; !ended; ) {
+    for (let at = 0, ended = false; !ended;) {
       if (at === bytes.length) return "incomplete";
       const piece = bytes.subarray(at, at + nextSize());
       at += piece.length;

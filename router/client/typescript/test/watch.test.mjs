@@ -254,7 +254,7 @@ test("a query that keeps timing out is reported once, and goes on", async (t) =>
   const { group, next } = await scripted(t);
   const { seen } = record(group, "a");
   (await next()).answer(5, item(1));
-  for (const end = Date.now() + 5000; Date.now() < end; ) {
+  for (const end = Date.now() + 5000; Date.now() < end;) {
     (await next()).refuse("deadline_exceeded", 504, { retryable: true });
   }
   (await next()).answer(6, item(1));
