@@ -40,7 +40,7 @@ test-slow:
 	$(GO_TEST) -p 2 -parallel 4 -timeout 45m -run '^TestSlow' ./cmd/lockstep ./bench/trial ./bench/speed $(filter-out ./router/node/,$(SLOW))
 
 # Lint and test the TypeScript and Python clients, generated code, and all clients against killed
-# nodes. Needs Node 20, Chromium, and Python 3.10 with the tools in python/pyproject.toml.
+# nodes. Needs Node 26, Chromium, and Python 3.10 with the tools in python/pyproject.toml.
 clients: build client-packages
 	$(MAKE) --no-print-directory --jobs 2 check-python check-other-clients
 	$(LOAD_CHECK) 'node router/client/typescript/bench/load.mjs'
@@ -62,7 +62,7 @@ LOAD_CHECK := bin/bench throughput --no-yardstick --connections 8 --accounts 100
 NODE_PROJECTS := client/typescript client/typescript/test/runtimes client/conformance/testdata/generators console/libraries
 client-packages: $(NODE_PROJECTS:%=router/%/node_modules/.package-lock.json)
 
-# Bundle the console's libraries after a change of their versions, and commit the result. Needs Node 20.
+# Bundle the console's libraries after a change of their versions, and commit the result. Needs Node 26.
 console-libraries: router/console/libraries/node_modules/.package-lock.json
 	cd router/console/libraries && node bundle.js
 

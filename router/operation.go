@@ -2,11 +2,10 @@ package router
 
 import (
 	"crypto/sha256"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
 	"sync"
-
-	"github.com/go-json-experiment/json"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"

@@ -3,12 +3,11 @@ package router
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"

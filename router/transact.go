@@ -2,11 +2,10 @@ package router
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"

@@ -2,12 +2,12 @@ package router
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
 	"strconv"
 	"sync"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine"

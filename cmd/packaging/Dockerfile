@@ -1,5 +1,5 @@
 # docker build -f cmd/packaging/Dockerfile --build-arg VERSION="$(cmd/packaging/version)" -t lockstep .
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+FROM --platform=$BUILDPLATFORM golang:1.27 AS build
 ARG TARGETOS TARGETARCH
 WORKDIR /source
 COPY go.mod go.sum ./

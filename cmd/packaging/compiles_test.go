@@ -111,7 +111,7 @@ func (c *checker) parse(p *listed) (files []*ast.File, err error) {
 func TestACallThatWindowsLacksIsFound(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":  "module example\ngo 1.26\n",
+		"go.mod":  "module example\ngo 1.27\n",
 		"main.go": "package main\nimport \"syscall\"\nfunc main() { syscall.Getpgrp() }\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {

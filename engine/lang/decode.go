@@ -2,10 +2,9 @@ package lang
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/value"
 )

@@ -2,9 +2,8 @@ package lang
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/value"
 )

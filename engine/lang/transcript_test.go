@@ -1,12 +1,12 @@
 package lang
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/value"
 )

@@ -2,9 +2,8 @@ package program
 
 import (
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"

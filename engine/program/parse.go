@@ -2,12 +2,11 @@ package program
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/prose"

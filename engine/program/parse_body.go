@@ -2,10 +2,9 @@ package program
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/schema/body"
 	"lockstep/engine/schema/tree"

@@ -2,11 +2,10 @@ package schema
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema/tree"

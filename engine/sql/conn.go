@@ -146,8 +146,7 @@ func (c *conn) declare(list []token) error {
 			continue
 		}
 		if t != nil {
-			//lint:ignore SA1019 its replacement needs Go 1.27
-			err := sqlite3.CreateModule(c.db, name, nil, func(db *sqlite3.Conn, _, _, _ string, _ ...string) (*table, error) {
+			err := c.db.CreateModule(name, nil, func(db *sqlite3.Conn, _, _, _ string, _ ...string) (*table, error) {
 				virtual := newTable(c, t)
 				virtual.isWritten = strings.HasPrefix(name, writtenPrefix)
 				return virtual, db.DeclareVTab(virtual.declaration())

@@ -2,9 +2,9 @@ package sql
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/ncruces/go-sqlite3"
 )
 

@@ -104,8 +104,7 @@ func (c *conn) declareMerging(t *table, layout mergeLayout) (quoted string, err 
 	t.merged = true
 	c.declaring = true
 	defer func() { c.declaring = false }()
-	//lint:ignore SA1019 its replacement needs Go 1.27
-	err = sqlite3.CreateModule(c.db, name, nil, func(db *sqlite3.Conn, _, _, _ string, _ ...string) (*mergingTable, error) {
+	err = c.db.CreateModule(name, nil, func(db *sqlite3.Conn, _, _, _ string, _ ...string) (*mergingTable, error) {
 		virtual := &mergingTable{inner: t, mergeLayout: layout, plans: map[int]*mergePlan{}}
 		return virtual, db.DeclareVTab(virtual.declaration())
 	})

@@ -2,10 +2,9 @@ package sql
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/program"
 )

@@ -1,11 +1,10 @@
 package sql
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/value"
 )

@@ -2,12 +2,12 @@ package value_test
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"pgregory.net/rapid"
 
 	"lockstep/engine/value"

@@ -2,13 +2,13 @@ package value_test
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"math"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"pgregory.net/rapid"
 
 	"lockstep/engine/value"

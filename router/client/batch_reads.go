@@ -1,10 +1,9 @@
 package client
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // lineOfRead returns the members that stand for a read in a batch. ok is false if a line can't say the same.

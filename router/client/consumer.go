@@ -3,14 +3,13 @@ package client
 import (
 	"context"
 	stdjson "encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
 	"sync/atomic"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Consumer refers to a position in a topic that the group remembers. It is safe for concurrent use.

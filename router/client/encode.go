@@ -1,12 +1,11 @@
 package client
 
 import (
+	jsonv1 "encoding/json"
 	stdjson "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // marshal writes JSON that has values of the program. It is like encoding/json, but every time keeps its instant.

@@ -2,15 +2,14 @@ package client
 
 import (
 	"encoding"
+	jsonv1 "encoding/json"
 	stdjson "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // Unmarshal reads a row, a result or another value of an answer like encoding/json, but accepts

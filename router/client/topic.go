@@ -2,13 +2,12 @@ package client
 
 import (
 	"context"
+	jsonv1 "encoding/json"
 	stdjson "encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"lockstep/router/units"
 )

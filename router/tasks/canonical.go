@@ -2,11 +2,10 @@ package tasks
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // canonical returns a document's stored form (RFC 8785). Unlike the RFC, it never rounds a number

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,8 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 )
 
 // ErrPending says that something is under way. Its source calls Runner.Wake when it has ended.

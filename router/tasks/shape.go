@@ -1,10 +1,9 @@
 package tasks
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // pointerOf and shapeOf describe a decoding error in our own words, because the library's messages

@@ -2,10 +2,9 @@ package exporter
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // splitter splits rows into cells. It reuses their memory.

@@ -3,13 +3,12 @@ package tabular
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"math"
 	"regexp"
 	"strconv"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // guess collects what the cells of a column have in common. It is stricter than the conversions: a

@@ -3,13 +3,12 @@ package tabular
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // jsonSource reads objects: one in each line, one after another, or in an array. It finds the end of

@@ -2,8 +2,7 @@ package driver
 
 import (
 	"bytes"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"lockstep/engine/lang"
 )

@@ -31,8 +31,8 @@ func newTypedProject(t *testing.T, c *cluster, module string) *typedProject {
 	p := &typedProject{T: t, dir: t.TempDir()}
 	p.env = append(c.env(), "PYTHONPATH="+python, "MYPYPATH="+python, "PYTHONDONTWRITEBYTECODE=1", "GOFLAGS=", "GOWORK=")
 	p.write("package.json", `{"type": "module"}`)
-	p.write("go.mod", "module "+module+"\n\ngo 1.26.0\n")
-	p.write("go.work", fmt.Sprintf("go 1.26.0\n\nuse .\nuse %q\n", repository(t)))
+	p.write("go.mod", "module "+module+"\n\ngo 1.27.0\n")
+	p.write("go.work", fmt.Sprintf("go 1.27.0\n\nuse .\nuse %q\n", repository(t)))
 	if err := os.Mkdir(filepath.Join(p.dir, "node_modules"), 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	jsonv1 "github.com/go-json-experiment/json/v1"
-
 	"lockstep/policy/supervision"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/heartbeat"
@@ -142,7 +140,7 @@ func (mon *Monitor) receiveReport(from uint64, report []byte) {
 	}
 	var r NodeReport
 	// This decoder has the standard one's rules, and takes 60% of its time.
-	if err := jsonv1.Unmarshal(report, &r); err != nil {
+	if err := json.Unmarshal(report, &r); err != nil {
 		mon.Self.Log.Warn("a peer's status can't be read", "peer", id.String(), "error", err)
 		return
 	}

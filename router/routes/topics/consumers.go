@@ -2,10 +2,10 @@ package topics
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"math"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/program"

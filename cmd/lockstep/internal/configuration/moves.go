@@ -1,12 +1,11 @@
 package configuration
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine"
 	"lockstep/policy"

@@ -2,6 +2,7 @@ package configuration
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"net/url"
 	"reflect"
@@ -9,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/router/api"
 )
