@@ -11,17 +11,17 @@ interface Runtimes {
   process?: { getBuiltinModule?(name: string): { AsyncResource?: Resource; AsyncLocalStorage?: Storage } | undefined };
 }
 
-/** A browser's bundler must not find an import of a node: module, so Deno and Bun are asked for theirs. */
+/** A browser's bundler must not find an import of a node: module, so the runtime is asked for it. */
 const hooks = (globalThis as Runtimes).process?.getBuiltinModule?.("async_hooks");
 let resource = hooks?.AsyncResource;
-let storage = hooks?.AsyncLocalStorage;
+const storage = hooks?.AsyncLocalStorage;
 
 /** Whether hasStore works in this runtime. It is found out at the first use. */
 let showsStores: boolean | undefined;
 
-export function captureWith(givenResource: Resource, givenStorage = storage): void {
-  resource = givenResource;
-  storage = givenStorage;
+/** Lets tests imitate another runtime. */
+export function captureWith(given: Resource | undefined): void {
+  resource = given;
   showsStores = undefined;
 }
 

@@ -5,18 +5,12 @@ interface Runtimes {
   Deno?: { env: { get(name: string): string | undefined }; readTextFileSync(path: string): string };
 }
 
-type Reader = (path: string) => string;
-
-/** A browser's bundler must not find an import of node:fs, so Deno and Bun are asked for their own functions. */
-let readFile: Reader = (path) => {
+/** A browser's bundler must not find an import of node:fs, so the runtime is asked for its own function. */
+function readFile(path: string): string {
   const { Deno, process } = globalThis as Runtimes;
   if (Deno) return Deno.readTextFileSync(path);
   const builtIn = process as unknown as { getBuiltinModule(name: "fs"): typeof import("node:fs") };
   return builtIn.getBuiltinModule("fs").readFileSync(path, "utf8");
-};
-
-export function readFilesWith(reader: Reader): void {
-  readFile = reader;
 }
 
 /** Returns a variable, unless it is empty. */

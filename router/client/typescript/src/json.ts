@@ -24,7 +24,10 @@ export function parse(text: string): unknown {
   return manyDigits.test(text) ? parseExactly(text) : value;
 }
 
-/** Reads valid JSON token by token, because Node 20 doesn't show a reviver the digits of a number. */
+/**
+ * Reads valid JSON token by token. A reviver would be no faster and fails on deep nesting, and older browsers
+ * don't show it the digits of a number.
+ */
 function parseExactly(text: string): unknown {
   const token = /[[\]{}"]|[^\s,:[\]{}"]+/g;
   const outer: unknown[][] = [];

@@ -1,19 +1,11 @@
-import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
-import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { AsyncResource } from "node:async_hooks";
 import { detachWith } from "./batches.js";
 import { Client as PortableClient } from "./client.js";
-import { captureWith } from "./context.js";
-import { readFilesWith } from "./environment.js";
-import { hashWith } from "./sha256.js";
 import type { TlsOptions, Transport } from "./transport.js";
 import { NodeTransport } from "./transport-node.js";
 
 export * from "./index.js";
 
-captureWith(AsyncResource, AsyncLocalStorage);
-hashWith(createHash);
-readFilesWith((path) => readFileSync(path, "utf8"));
 // A client may be made within a caller's context, so batches get that of this module.
 detachWith(AsyncResource.bind((send: () => void) => send()));
 

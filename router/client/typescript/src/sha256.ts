@@ -7,13 +7,6 @@ interface Runtime {
 /** Browsers hash only what is in memory as a whole. */
 const mostKept = 32 << 20;
 
-let given: CreateHash | undefined;
-
-/** Early versions of Node 20 have no getBuiltinModule, so Node's entry point passes its function. */
-export function hashWith(createHash: CreateHash): void {
-  given = createHash;
-}
-
 /** Hashes content with what the runtime offers. */
 export class Sha256 {
   readonly #running: ReturnType<CreateHash> | undefined;
@@ -22,7 +15,7 @@ export class Sha256 {
 
   constructor() {
     // An import would make bundlers for browsers look for the module.
-    const create = given ?? (globalThis as Runtime).process?.getBuiltinModule?.("node:crypto")?.createHash;
+    const create = (globalThis as Runtime).process?.getBuiltinModule?.("node:crypto")?.createHash;
     this.#running = create?.("sha256");
     if (!create && globalThis.crypto?.subtle) this.#kept = [];
   }

@@ -194,7 +194,7 @@ test("certify warns once of each function whose lazy value may hide writes", asy
   async function* never() {
     yield assert.fail("a value must stay lazy");
   }
-  const helper = [1].values().map?.(String) ?? { [Symbol.toStringTag]: "Iterator Helper" }; // Node 20 has none
+  const helper = [1].values().map(String);
   for (const [warnings, compute] of [
     [1, (tx) => tx.delete("a", 1) ?? writes(tx)],
     [1, (tx) => tx.row("a", 1).then(never)],
@@ -263,7 +263,7 @@ test("a generator, which never runs, is not acknowledged", async (t) => {
 
 test("work warns once of each handler whose iterator may hide work", async (t) => {
   const warned = t.mock.method(console, "warn", () => {}).mock;
-  const helper = [1].values().map?.(String) ?? { [Symbol.toStringTag]: "Iterator Helper" }; // Node 20 has none
+  const helper = [1].values().map(String);
   for (const [warnings, handle] of [
     [1, () => helper],
     [1, async () => [helper]],

@@ -45,9 +45,7 @@ test("an idle connection that the server ends or resets fails no request", async
   }
 });
 
-const skip = Number.parseInt(process.versions.node, 10) < 26 && "earlier versions of Node may keep such a connection";
-
-test("an idle connection with a stray answer is not used again", { skip }, async (t) => {
+test("an idle connection with a stray answer is not used again", async (t) => {
   const requests = t.mock.method(http, "request");
   const { far, read } = await start(t);
   await read();
