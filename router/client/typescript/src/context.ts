@@ -48,8 +48,25 @@ const bookkeeping = ["async_id_symbol", "trigger_async_id_symbol", "destroyed"].
 /** No public function lists a context's stores. But Node and a program's own hooks copy them into each new resource. */
 function hasStore(): boolean {
   const captured: object = resource ? new resource("lockstep") : {};
-  const isStore = (key: PropertyKey) => !bookkeeping.includes(String(key)) && Reflect.get(captured, key) !== undefined;
-  return Reflect.ownKeys(captured).some(isStore);
+  return Reflect.ownKeys(captured).some((key) => {
+    const value = Reflect.get(captured, key);
+    if (value === undefined || bookkeeping.includes(String(key))) return false;
+    return String(key) !== "Symbol(context_frame)" || frameHasStore(captured as InstanceType<Resource>, key);
+  });
+}
+
+/**
+ * Node's frame maps each AsyncLocalStorage to its store. An entry outlasts its run, with the storage's default value.
+ * So this compares the stores with those outside any frame, which it clears in the resource.
+ */
+function frameHasStore(captured: InstanceType<Resource>, key: PropertyKey): boolean {
+  try {
+    const frame: Map<{ getStore(): unknown }, unknown> = Reflect.get(captured, key);
+    Reflect.set(captured, key, undefined);
+    return captured.runInAsyncScope(() => [...frame].some(([owner, store]) => store !== owner.getStore()));
+  } catch {
+    return true; // a later Node may have another kind of frame
+  }
 }
 
 /** Without this trial, a runtime that keeps its stores elsewhere would seem to have no visitors. */

@@ -26,7 +26,7 @@ const isPlainModule = recognizer({
   request: /^function request\(.*(new ClientRequest\(url, options, cb\)|ReflectConstruct\(ClientRequest, args\))/s,
 });
 const isPlainAgent = recognizer({
-  addRequest: /\bsetRequestSocket\(/,
+  addRequest: /\bsetRequestSocket\(|\bkPerRequestCheckServerIdentity\b/,
   createSocket: /\binstallListeners\(/,
   reuseSocket: /\bfreeSocketErrorListener\b/,
   getName: /\bkEmptyObject\b/,
@@ -49,6 +49,7 @@ export function isHooked(secure: boolean, agent: http.Agent): boolean {
     onNode &&
     isPlainModule(secure ? https : http) &&
     isPlainAgent(agent) &&
+    (!secure || isPlainAgent(http.Agent.prototype)) && // the methods of https.Agent call these
     isPlainRequest(http.ClientRequest.prototype);
   return !plain || channels.some((one) => one.hasSubscribers);
 }

@@ -2,14 +2,16 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncResource } from "node:async_hooks";
 import { readFileSync } from "node:fs";
-import { test } from "node:test";
+import { test as nodeTest } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { Client } from "lockstep-client";
 import { drizzle } from "lockstep-client/drizzle";
 import { captureWith } from "../dist/context.js";
 import { succession } from "../dist/succession.js";
-import { collect, eventually, mock, problem, sendJson } from "./support.mjs";
+import { collect, eventually, mock, problem, sendJson, withoutVisitor } from "./support.mjs";
+
+const test = (name, body) => nodeTest(name, withoutVisitor(body));
 
 const shared = JSON.parse(readFileSync(new URL("../../testdata/succession.json", import.meta.url)));
 const tokenOf = (name) => shared.headers[name].slice("Bearer ".length);
@@ -171,6 +173,22 @@ test("a service's token and a page's session are fetched once", async (t) => {
     await Promise.all([watched(), watched(), who()]);
     assert.deepEqual([await who(), token.mock.callCount(), polls], [name, 1, [`${name}: 2`]]);
   }
+});
+
+test("a store that has ended doesn't stop the sharing of a token", async (t) => {
+  for (const defaultValue of [undefined, "service"]) {
+    const storage = new AsyncLocalStorage({ defaultValue });
+    const token = t.mock.fn(async () => tokenOf("plain"));
+    const { who } = await start(t, { token });
+    storage.run("ann", () => {});
+    assert.deepEqual([await who(), await who(), token.mock.callCount()], ["plain", "plain", 1]);
+  }
+});
+
+test("a visitor without a store doesn't get the token of the default store", async (t) => {
+  const storage = new AsyncLocalStorage({ defaultValue: "plain" });
+  const { who } = await start(t, { token: async () => tokenOf(storage.getStore() ?? "other plain") });
+  assert.deepEqual([await who(), await storage.run(undefined, who)], ["plain", "other plain"]);
 });
 
 test("a page that shares no token keeps its users' watches apart", async (t) => {
