@@ -7,6 +7,7 @@ import (
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 )
 
@@ -100,7 +101,7 @@ func (a *dropAdvisor) effect(d *drop, next *program.Compiled) (place, effect str
 func (a *dropAdvisor) remedy(d *drop, n namesake, next *program.Compiled) string {
 	// A restored drop becomes the namesake if that is new. Any other namesake needs the name for itself.
 	before := a.restoreFirst(d, !n.isNew)
-	after := fmt.Sprintf("run %q after this change", a.restoreCommand(d, next, true))
+	after := prose.Sprintf("run %q after this change", a.restoreCommand(d, next, true))
 	switch {
 	case !next.Suits(&d.Dropped):
 		return before
@@ -113,7 +114,7 @@ func (a *dropAdvisor) remedy(d *drop, n namesake, next *program.Compiled) string
 // restoreFirst says how to restore a drop before the change, with the steps that the present schema needs for that.
 func (a *dropAdvisor) restoreFirst(d *drop, otherName bool) string {
 	present := a.view.compiled
-	run := fmt.Sprintf("run %q before this change", a.restoreCommand(d, present, otherName || d.nameIsTaken(present)))
+	run := prose.Sprintf("run %q before this change", a.restoreCommand(d, present, otherName || d.nameIsTaken(present)))
 	if d.Column != "" && present.TableByID(d.Table.ID) == nil {
 		run = "restore its table and " + run
 	}

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 )
 
@@ -27,7 +28,7 @@ func (s UnfinishedStatement) String() string {
 	if s.Statement == "" {
 		return "a statement in batches over " + s.Table
 	}
-	return fmt.Sprintf("%q in batches", s.Statement)
+	return prose.Sprintf("%q in batches", s.Statement)
 }
 
 // AbandonCommand returns the command that gives the run up, or "" if the group's format has none.

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/overlay"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -54,7 +55,7 @@ func (w *watch) tooLong(x *schema.Index, tuple []value.Value, entry []byte) *Vio
 func (w *watch) violation(place, key, format string, args ...any) *Violation {
 	return &Violation{
 		Place: "tables." + w.look.Table.Name + "." + place, Key: key,
-		Detail: "the row with key " + key + " " + fmt.Sprintf(format, args...),
+		Detail: "the row with key " + key + " " + prose.Sprintf(format, args...),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 )
 
@@ -124,7 +125,7 @@ func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 }
 
 func runConflict(format string, args ...any) *program.Abort {
-	return &program.Abort{Code: program.CodeConflict, Step: overStep, Message: fmt.Sprintf(format, args...)}
+	return &program.Abort{Code: program.CodeConflict, Step: overStep, Message: prose.Sprintf(format, args...)}
 }
 
 // visit calls the procedure for the rows of the batch. An abort concerns the whole batch.

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine/keys"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -187,7 +188,7 @@ func (p place) read(of []byte, token string) (given int, at []value.Value, ok bo
 func SpanOf(t *schema.Table, index string, prefix []string) (span program.Span, err error) {
 	if index != "" {
 		if span.Index = t.Index(index); span.Index == nil {
-			return span, &InputError{"index", "the table " + t.Name + " has no index " + strconv.Quote(clip(index))}
+			return span, &InputError{"index", "the table " + t.Name + " has no index " + prose.Quote(clip(index))}
 		}
 	}
 	span.Prefix, err = place{t, span.Index}.parse("prefix", prefix)
@@ -220,7 +221,7 @@ func parseColumns(t *schema.Table, whose string, columns []int, kinds []value.Ki
 		column := &t.Columns[columns[i]]
 		v, err := value.ParseText(kinds[i], text)
 		if err != nil {
-			return nil, &InputError{field, fmt.Sprintf("%q is no %s, which column %s is", clip(text), column.Type.String(), column.Name)}
+			return nil, &InputError{field, prose.Sprintf("%q is no %s, which column %s is", clip(text), column.Type.String(), column.Name)}
 		}
 		tuple[i] = v
 		size += len(text)

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/keyspace"
 	"lockstep/engine/overlay"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/rows"
 	"lockstep/engine/topic"
 	"lockstep/engine/value"
@@ -53,7 +54,7 @@ func partSubject() subject {
 }
 
 func partAbort(code, format string, args ...any) *program.Abort {
-	return &program.Abort{Code: code, Step: program.OperationStep, Message: fmt.Sprintf(format, args...)}
+	return &program.Abort{Code: code, Step: program.OperationStep, Message: prose.Sprintf(format, args...)}
 }
 
 func (e *executor) runPart(b *entry.Batch, op *program.Operation, nowMillis, judgedAt int64) (value.Value, *program.Abort, error) {

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/timer"
@@ -76,9 +77,9 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 	var all []schema.Dependant
 	for _, key := range slices.Sorted(maps.Keys(fates)) {
 		f, name := fates[key], fates[key].procedure
-		subject := fmt.Sprintf("%d %s delayed calls of %s, such as %q,", f.count, f.state, name, f.first)
+		subject := prose.Sprintf("%d %s delayed calls of %s, such as %q,", f.count, f.state, name, f.first)
 		if f.count == 1 {
-			subject = fmt.Sprintf("the %s delayed call %q of %s", f.state, f.first, name)
+			subject = prose.Sprintf("the %s delayed call %q of %s", f.state, f.first, name)
 		}
 		all = append(all, schema.Dependant{Kind: schema.OnCalls, Name: name, Count: f.count, Detail: subject + " " + f.what})
 	}

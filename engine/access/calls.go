@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 )
 
@@ -46,7 +47,7 @@ func (j *Judge) inlineCalls(p *Pass, rq *Request, list []*rights) *program.Abort
 
 func (by *inlineCaller) refuseUndo(step string, p *program.Program, how string) *program.Abort {
 	return refuse(step, by.who.Name+" could see what "+p.Name+" finds and then undo its writes; call it "+how+
-		", or put the steps into a procedure, or use a role with read: ["+strconv.Quote(by.final[p])+"]")
+		", or put the steps into a procedure, or use a role with read: ["+prose.Quote(by.final[p])+"]")
 }
 
 // Enter judges a call in the caller's own steps like a direct one. Within the procedure, the rule that

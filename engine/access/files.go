@@ -2,7 +2,6 @@ package access
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
@@ -237,9 +237,9 @@ func (u User) describe(prefix string) string {
 	var last string
 	own, ok := personalPrefix(prefix, func(claim string) string { last = claim; return u.segment(claim) })
 	if !ok && u.segment(last) == "" {
-		return fmt.Sprintf("%.*q (but the session has no text or int in the claim %s)", shownPrefixLength, prefix, last)
+		return prose.Sprintf("%.*q (but the session has no text or int in the claim %s)", shownPrefixLength, prefix, last)
 	}
-	return fmt.Sprintf("%.*q", shownPrefixLength, cmp.Or(own, prefix))
+	return prose.Sprintf("%.*q", shownPrefixLength, cmp.Or(own, prefix))
 }
 
 // ReadsFiles reports whether a caller may read all files whose paths have a prefix. A prefix that is

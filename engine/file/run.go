@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
@@ -86,7 +87,7 @@ func Run(h Host, env Env, op *program.Operation, params value.Value) (result val
 }
 
 func abort(code, format string, args ...any) error {
-	return &program.Abort{Code: code, Message: fmt.Sprintf(format, args...)}
+	return &program.Abort{Code: code, Message: prose.Sprintf(format, args...)}
 }
 
 func (w *writer) set(key, raw []byte) {

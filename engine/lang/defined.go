@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/google/cel-go/common/ast"
+
+	"lockstep/engine/prose"
 )
 
 // Definition is a function that a schema defines.
@@ -92,7 +94,7 @@ func (l *linker) recursion(d *defined, cycle []string) *Problem {
 }
 
 func (d *defined) digest() string {
-	text := fmt.Appendf(nil, "%q %q", d.Source, d.body.Functions())
+	text := []byte(prose.Quote(d.Source) + " " + prose.Quote(d.body.Functions()))
 	for _, p := range d.Params {
 		text = fmt.Appendf(text, " %s %s", p.Name, p.Type.Structure())
 	}

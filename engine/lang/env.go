@@ -174,7 +174,7 @@ func (e *Env) parse(src string) (parsed *ast.AST, problem *Problem) {
 		return nil, p
 	}
 	defer unreadable(&problem)
-	parsed, errs := e.parser.Parse(common.NewTextSource(src))
+	parsed, errs := e.parser.Parse(common.NewTextSource(withReleasedDoubles(src)))
 	if list := errs.GetErrors(); len(list) > 0 {
 		return nil, syntaxProblem(src, list)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 )
 
@@ -100,7 +101,7 @@ func fieldsFit(place string, t Type, want *ObjectType, argument bool) error {
 }
 
 func unknownField(place, name string, want *ObjectType) error {
-	return fmt.Errorf("%s has the unknown field %q%s", place, name, suggestion(name, want.Shape.Fields))
+	return fmt.Errorf("%s has the unknown field %s%s", place, prose.Quote(name), suggestion(name, want.Shape.Fields))
 }
 
 // Portable returns a value of type t without objects. So it can be stored without its type, and

@@ -2,9 +2,9 @@ package lang
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 )
 
@@ -68,7 +68,7 @@ func (s *fields) appendStructure(dst []byte, fieldsOf func(Type) *fields) []byte
 			dst = append(dst, ", "...)
 		}
 		if !plainName(name) {
-			name = strconv.Quote(name)
+			name = prose.Quote(name)
 		}
 		dst = append(append(dst, name...), ": "...)
 		dst = s.types[i].appendStructure(dst, fieldsOf)

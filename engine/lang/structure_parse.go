@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 )
 
@@ -51,7 +52,7 @@ func (p *structureParser) scalar() Kind {
 	name := p.word()
 	kind, ok := KindAt(name, NewestVersion)
 	if !ok && name != KNull.String() && p.err == nil {
-		p.err = fmt.Errorf("unknown type %q", name)
+		p.err = fmt.Errorf("unknown type %s", prose.Quote(name))
 	}
 	return kind
 }
@@ -103,6 +104,6 @@ func (p *structureParser) expect(prefix string) {
 
 func (p *structureParser) fail() {
 	if p.err == nil {
-		p.err = fmt.Errorf("unexpected %q", p.rest)
+		p.err = fmt.Errorf("unexpected %s", prose.Quote(p.rest))
 	}
 }

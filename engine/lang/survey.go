@@ -2,10 +2,11 @@ package lang
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
+
+	"lockstep/engine/prose"
 )
 
 // Survey lists the details of an expression that a review looks at. Nothing is evaluated.
@@ -51,7 +52,7 @@ func (e *Env) Survey(src string) Survey {
 			s.Orders = append(s.Orders, [2]Operand{operandOf(args[0]), operandOf(args[1])})
 		case isConversion(x):
 			call := x.AsCall()
-			s.Conversions = append(s.Conversions, call.FunctionName()+"("+strconv.Quote(operandOf(call.Args()[0]).Text)+")")
+			s.Conversions = append(s.Conversions, call.FunctionName()+"("+prose.Quote(operandOf(call.Args()[0]).Text)+")")
 		}
 	}))
 	slices.Sort(s.Paths)

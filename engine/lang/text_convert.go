@@ -12,6 +12,8 @@ import (
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/parser"
+
+	"lockstep/engine/prose"
 )
 
 const (
@@ -49,7 +51,7 @@ func (c *Converter) Convert(src string, s *Scope, want *Type) (_ string, _ *Text
 	}
 	defer unreadable(&problem)
 	withoutMacros, _ := parser.NewParser() // only options can fail
-	parsed, errs := withoutMacros.Parse(common.NewTextSource(src))
+	parsed, errs := withoutMacros.Parse(common.NewTextSource(withReleasedDoubles(src)))
 	if len(errs.GetErrors()) > 0 {
 		return src, nil, syntaxProblem(src, errs.GetErrors())
 	}
@@ -74,13 +76,14 @@ func (c *Converter) source(e ast.Expr) string {
 		return ""
 	}
 	text, _ := parser.Unparse(e, nil, parser.WrapOnColumn(math.MaxInt32)) // it writes all that was parsed
+	text = prose.EscapeNewer(text)
 	c.spend(len(text))
 	return text
 }
 
 // rewrite replaces a node by a source. The library writes any name as it is.
 func (c *Converter) rewrite(e ast.Expr, format string, args ...any) {
-	e.SetKindCase(ast.NewExprFactory().NewIdent(e.ID(), fmt.Sprintf(format, args...)))
+	e.SetKindCase(ast.NewExprFactory().NewIdent(e.ID(), prose.Sprintf(format, args...)))
 }
 
 // Either describes a value that is one of several.
@@ -187,7 +190,7 @@ func (c *Converter) objectConversion(src string, t *TextTypes, want *Type) strin
 		if needed = needed || converted != field; wanted.Nullable {
 			converted = fmt.Sprintf("%s(has(%s), %s)", c.builtIn("when"), field, converted)
 		}
-		entries = append(entries, strconv.Quote(name)+": "+converted)
+		entries = append(entries, prose.Quote(name)+": "+converted)
 	}
 	if !needed {
 		return src

@@ -1,9 +1,9 @@
 package program
 
 import (
-	"fmt"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 )
 
@@ -24,7 +24,7 @@ func (b Break) OnlyDelayed() bool { return b.Procedure != nil && b.Procedure.Pri
 type breakList []Break
 
 func (l *breakList) add(place, format string, args ...any) *Break {
-	*l = append(*l, Break{Place: place, Detail: fmt.Sprintf(format, args...)})
+	*l = append(*l, Break{Place: place, Detail: prose.Sprintf(format, args...)})
 	return &(*l)[len(*l)-1]
 }
 

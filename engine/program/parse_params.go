@@ -3,13 +3,13 @@ package program
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
-
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
@@ -18,7 +18,7 @@ import (
 func itoa(i int) string { return strconv.Itoa(i) }
 
 // quote quotes a user's text for a message and limits its length.
-func quote(text string) string { return strconv.Quote(clipTo(text, 64)) }
+func quote(text string) string { return prose.Quote(clipTo(text, 64)) }
 
 // checkedCall reads a procedure call and explains its errors.
 func (p *parser) checkedCall(doc document, c *Compiled) (Typed, *Refusal) {
@@ -81,7 +81,7 @@ func (r *Refusal) add(pointer, detail string) {
 
 // suggestion explains how to declare the type of an inline param.
 func suggestion(name string) string {
-	return `; "types": {` + strconv.Quote(name) + `: "..."} beside params declares another type`
+	return `; "types": {` + prose.Quote(name) + `: "..."} beside params declares another type`
 }
 
 // member is a field of a JSON object.

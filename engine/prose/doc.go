@@ -8,4 +8,6 @@
 // Within a node, the names that a refusal offers are a value, Names. Only what a server has sent is searched for them.
 //
 // A new message gets its own code instead.
+//
+// Quote and Sprintf replace strconv.Quote and %q in the engine. What those escape depends on the version of Go.
 package prose

@@ -1,7 +1,6 @@
 package prose
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -119,5 +118,5 @@ type NoTableError struct {
 }
 
 func (e *NoTableError) Error() string {
-	return fmt.Sprintf("%s has no table %q%s", e.Owner, e.Name, ItHas(e.Tables))
+	return Sprintf("%s has no table %q%s", e.Owner, e.Name, ItHas(e.Tables))
 }

@@ -2,10 +2,10 @@ package schema
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 )
 
@@ -23,7 +23,7 @@ func proposedFrom(col, was *Column) string {
 	if was.Optional && !col.Optional {
 		filler := fillers[to]
 		if len(col.OneOf) > 0 {
-			first := strconv.Quote(string(value.AppendText(nil, col.OneOf[0])))
+			first := prose.Quote(string(value.AppendText(nil, col.OneOf[0])))
 			filler = converted("'"+strings.ReplaceAll(first[1:len(first)-1], "'", `\'`)+"'", lang.KString, to)
 		}
 		text, note = old+" == null ? "+filler+" : "+text, note+", with your own value for null"
@@ -31,7 +31,7 @@ func proposedFrom(col, was *Column) string {
 	for was.from.node != nil && isWrapped(was.from.node.Text, text) {
 		text = "dyn(" + text + ")" // an earlier from doesn't run again
 	}
-	return strconv.Quote(text) + note
+	return prose.Quote(text) + note
 }
 
 // isWrapped reports whether an expression is another one within any number of calls of dyn.

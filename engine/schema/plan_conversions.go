@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
@@ -20,7 +21,7 @@ func (r Revalued) String() string { return r.Table.Name + "." + r.Column.Name }
 
 // Warn adds a warning about a place, unless the plan has it.
 func (p *Plan) Warn(place, format string, args ...any) {
-	text := place + ": " + fmt.Sprintf(format, args...)
+	text := place + ": " + prose.Sprintf(format, args...)
 	if !slices.Contains(p.Warnings, text) {
 		p.Warnings = append(p.Warnings, text)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
@@ -148,7 +149,7 @@ func numberLiteral(n *tree.Node, want *lang.Type) (value.Value, lang.Type, strin
 		}
 	}
 	t := lang.Type{Kind: kind}
-	f, ferr := strconv.ParseFloat(n.Text, 64)
+	f, ferr := value.ParseFloat(n.Text)
 	switch kind {
 	case lang.KInt:
 		if i, err := strconv.ParseInt(n.Text, 10, 64); err == nil {
@@ -189,7 +190,7 @@ func sortFields(names []string, types []lang.Type) {
 
 // failType refuses the name of a type. known says which there are.
 func failType(c tree.Cursor, known string) {
-	p := Problem{Fault: tree.Invalid, Detail: fmt.Sprintf("unknown type %q; %s", c.Node.Text, known)}
+	p := Problem{Fault: tree.Invalid, Detail: prose.Sprintf("unknown type %q; %s", c.Node.Text, known)}
 	if _, ok := scalarType(c.Node.Text, lang.ApplicationsVersion); ok {
 		p.Since = lang.ApplicationsVersion
 	}

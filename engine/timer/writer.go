@@ -2,11 +2,11 @@ package timer
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/record"
 )
 
@@ -156,7 +156,7 @@ func (w *Writer) Pause() error {
 }
 
 func abort(code, format string, args ...any) error {
-	return &program.Abort{Code: code, Message: fmt.Sprintf(format, args...)}
+	return &program.Abort{Code: code, Message: prose.Sprintf(format, args...)}
 }
 
 func clip(text string, size int) string {

@@ -2,16 +2,16 @@ package topic
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
@@ -46,7 +46,7 @@ func (r *Reader) Dependants(t *schema.Topic, next *program.Compiled) (all []sche
 	for _, c := range tx.open(t).consumers() {
 		s, name := c.status(0), t.Name+"/"+c.name
 		add := func(count uint64, format string, args ...any) {
-			detail := "the consumer " + name + " " + fmt.Sprintf(format, args...)
+			detail := "the consumer " + name + " " + prose.Sprintf(format, args...)
 			all = append(all, schema.Dependant{Kind: schema.OnConsumer, Name: name, Count: count, Detail: detail})
 		}
 		kept := next.TopicByID(t.ID)

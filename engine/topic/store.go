@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
@@ -168,7 +169,7 @@ func (e *Env) declared() []*schema.Topic {
 }
 
 func abort(code, format string, args ...any) error {
-	return &program.Abort{Code: code, Message: fmt.Sprintf(format, args...)}
+	return &program.Abort{Code: code, Message: prose.Sprintf(format, args...)}
 }
 
 func invalid(format string, args ...any) error { return abort(program.CodeInvalid, format, args...) }

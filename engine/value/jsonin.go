@@ -119,7 +119,7 @@ func jsonNumber(text []byte, integer bool) (Value, bool) {
 			return OfJSONInt(i.Int()), true
 		}
 	}
-	f, err := strconv.ParseFloat(string(text), 64)
+	f, err := ParseFloat(string(text))
 	if err != nil {
 		return Value{}, false
 	}

@@ -213,13 +213,13 @@ func shortInt[T Text](text T) (int64, bool) {
 	return n, true
 }
 
-// ParseDouble parses any JSON number as the nearest Double. Errors are ErrSyntax, and
+// ParseDouble parses any JSON number as a Double, as ParseFloat does. Errors are ErrSyntax, and
 // ErrRange if it would be infinite.
 func ParseDouble[T Text](number T) (Value, error) {
 	if end, _, ok := scanNumber(number, 0); !ok || end != len(number) {
 		return Value{}, ErrSyntax
 	}
-	f, err := strconv.ParseFloat(string(number), 64)
+	f, err := ParseFloat(string(number))
 	if err != nil {
 		return Value{}, ErrRange
 	}

@@ -1,17 +1,16 @@
 package body
 
 import (
-	"fmt"
-	"strconv"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
 // fail reports the first error of a statement.
 func (p *parser) fail(at token, format string, args ...any) {
 	if !p.failed {
-		p.report(p.cause(at, fmt.Sprintf(format, args...)))
+		p.report(p.cause(at, prose.Sprintf(format, args...)))
 	}
 	p.failed, p.tokens = true, nil
 }
@@ -55,7 +54,7 @@ func (p *parser) refuseJoinedFields(between string) {
 	and := tokenAt(p.whole, used-2) // the value has swallowed a && and the next name
 	switch {
 	case strings.EqualFold(p.peek().text, "and") && tokenAt(p.tokens, 2).text == between:
-		p.fail(p.peek(), detail, strconv.Quote(p.peek().text))
+		p.fail(p.peek(), detail, prose.Quote(p.peek().text))
 	case and.text != "&&" || p.peek().text != between:
 	case between == "=":
 		p.fail(and, detail+"; within a value, equality is written ==", and.text)
@@ -67,7 +66,7 @@ func (p *parser) refuseJoinedFields(between string) {
 // wrong reports the next token. wanted may be empty.
 func (p *parser) wrong(wanted string) {
 	t, keyword := p.peek(), p.whole.keyword()
-	found, hint := fmt.Sprintf("unexpected %.40q", t.text), habits[t.text]
+	found, hint := prose.Sprintf("unexpected %.40q", t.text), habits[t.text]
 	if t.text == "" {
 		found = "the statement ends too soon"
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
@@ -150,7 +151,7 @@ func (p *parser) accept(text string) bool {
 
 func (p *parser) need(text string) {
 	if !p.accept(text) {
-		p.wrong(strconv.Quote(text))
+		p.wrong(prose.Quote(text))
 	}
 }
 
@@ -338,7 +339,7 @@ func (p *parser) parts(form []part, fields *tree.Node) {
 	}
 	for _, part := range form {
 		if part.keyword != "" && !part.optional && fields.Get(part.field) == nil {
-			p.wrong(strconv.Quote(part.keyword))
+			p.wrong(prose.Quote(part.keyword))
 		}
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
@@ -155,7 +155,7 @@ func (w *printer) head(step *tree.Node) (pieces []string) {
 	kind, fields := step.Keys[0], step.Items[0]
 	known := func(names ...string) {
 		for _, field := range fields.Keys {
-			w.check(slices.Contains(names, field), fields, kind+" has no field "+strconv.Quote(field))
+			w.check(slices.Contains(names, field), fields, kind+" has no field "+prose.Quote(field))
 		}
 	}
 	switch form, plain := forms[kind]; {
@@ -178,7 +178,7 @@ func (w *printer) head(step *tree.Node) (pieces []string) {
 		known("expr", "then", "else")
 		return []string{"if " + w.value(fields.Get("expr"), expression) + ":"}
 	}
-	w.check(kind == "each", step, "there is no step "+strconv.Quote(kind))
+	w.check(kind == "each", step, "there is no step "+prose.Quote(kind))
 	known("in", "scan", "as", "index", "do", "collect", "into")
 	return w.loop(fields)
 }
@@ -276,9 +276,9 @@ func (w *printer) value(v *tree.Node, s shape) string {
 	case v.Kind != tree.String:
 		return string(v.AppendCanonical(nil))
 	case s == label && !plainWord.MatchString(v.Text):
-		return strconv.Quote(v.Text)
+		return prose.Quote(v.Text)
 	case s <= label:
-		w.check(plainWord.MatchString(v.Text), v, strconv.Quote(v.Text)+" is no name")
+		w.check(plainWord.MatchString(v.Text), v, prose.Quote(v.Text)+" is no name")
 		return v.Text
 	}
 	tokens, comments := tokenize(v.Text)

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"lockstep/engine/prose"
 )
 
 const (
@@ -28,6 +30,8 @@ func Lookalike(r rune) string {
 		return fmt.Sprintf("%U is a non-breaking or typographic space; write an ordinary space", r)
 	case unicode.Is(unicode.Cf, r):
 		return fmt.Sprintf("%U is an invisible character; remove it", r)
+	case !prose.Printable(r): // replies to logged schemas have these texts, so newer dashes and signs get none
+		return ""
 	case unicode.Is(unicode.Dash, r):
 		return fmt.Sprintf("%c (%U) is a typographic dash; write a minus as -", r, r)
 	case unicode.Is(unicode.Sm, r), strings.ContainsRune("！（），：；", r):

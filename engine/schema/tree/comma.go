@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/prose"
 )
 
 var (
@@ -43,7 +45,7 @@ func CutByComma(y *yaml.Node) *Problem {
 		}
 		if plain(head) && head.Value != "" && (stray || unfinished(head.Value)) {
 			return &Problem{Line: head.Line, Column: head.Column,
-				Detail: fmt.Sprintf("inside %s a comma ends the value, so this expression or text needs quotes: %q", brackets, fmt.Sprintf("%.60s, …", head.Value))}
+				Detail: prose.Sprintf("inside %s a comma ends the value, so this expression or text needs quotes: %q", brackets, fmt.Sprintf("%.60s, …", head.Value))}
 		}
 	}
 	return nil

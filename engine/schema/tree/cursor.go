@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -25,12 +24,12 @@ func (c Cursor) Here() bool { return c.Node != nil }
 
 // Fail adds a problem at this place.
 func (c Cursor) Fail(fault Fault, format string, args ...any) {
-	c.FailAt(fault, fmt.Sprintf(format, args...), "")
+	c.FailAt(fault, prose.Sprintf(format, args...), "")
 }
 
 // FailOffering is Fail for a wrong name. The right ones follow the text.
 func (c Cursor) FailOffering(fault Fault, names *prose.Names, format string, args ...any) {
-	c.Report(Problem{Fault: fault, Detail: fmt.Sprintf(format, args...) + names.String(), Names: names})
+	c.Report(Problem{Fault: fault, Detail: prose.Sprintf(format, args...) + names.String(), Names: names})
 }
 
 // FailAt is Fail with the snippet of an expression.
@@ -74,7 +73,7 @@ func (c Cursor) Object(required []string, optional ...string) bool {
 	}
 	for i, key := range c.Node.Keys {
 		if !slices.Contains(required, key) && !slices.Contains(optional, key) {
-			detail := fmt.Sprintf("unknown field %q; known here: %s", key, strings.Join(slices.Concat(required, optional), ", "))
+			detail := prose.Sprintf("unknown field %q; known here: %s", key, strings.Join(slices.Concat(required, optional), ", "))
 			c.at(i).Report(Problem{Fault: Malformed, Detail: detail, UnknownField: key})
 		}
 	}

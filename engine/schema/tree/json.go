@@ -2,15 +2,18 @@ package tree
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"lockstep/engine/prose"
+	"lockstep/engine/value"
 )
 
 // ParseJSON parses a JSON text. If the node is nil, there is at least one problem.
@@ -93,11 +96,18 @@ func Reason(err error) string {
 	case errors.Is(err, jsontext.ErrDuplicateName):
 		return "a name stands twice in one object"
 	}
-	return strings.TrimPrefix(err.Error(), "jsontext: ")
+	reason := strings.TrimPrefix(err.Error(), "jsontext: ")
+	// The library quotes by Go's version of Unicode. It uses backquotes if all characters are printable.
+	if m := backquoted.FindStringSubmatch(reason); m != nil && prose.EscapeNewer(m[2]) != m[2] {
+		return m[1] + prose.Quote(m[2]) + m[3]
+	}
+	return prose.EscapeNewer(reason)
 }
 
+var backquoted = regexp.MustCompile("^(invalid [a-z ]+)`(.*)`(.*)$")
+
 func (r *jsonReader) fail(at *Path, line, column int, format string, args ...any) *Problem {
-	return &Problem{Pointer: at.String(), JSONPointer: at.Pointer(), Line: line, Column: column, Detail: fmt.Sprintf(format, args...)}
+	return &Problem{Pointer: at.String(), JSONPointer: at.Pointer(), Line: line, Column: column, Detail: prose.Sprintf(format, args...)}
 }
 
 // tooMuch returns the problem of a document that exceeds a limit.
@@ -186,7 +196,7 @@ func number(text string) (Kind, string, error) {
 	if !strings.ContainsAny(text, ".eE") {
 		return Int, plainInt(text), nil
 	}
-	f, err := strconv.ParseFloat(text, 64)
+	f, err := value.ParseFloat(text)
 	if err != nil {
 		return Float, "", fmt.Errorf("the number %s does not fit a double", text)
 	}

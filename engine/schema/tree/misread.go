@@ -2,12 +2,13 @@ package tree
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/prose"
 )
 
 // standardTags say only what type a value has. Any other tag is probably the beginning of an expression.
@@ -32,7 +33,7 @@ func proofread(src []byte, doc *yaml.Node) (map[*yaml.Node]typing, *Problem) {
 }
 
 func problemAt(m Mark, at *Path, format string, args ...any) *Problem {
-	return &Problem{Pointer: at.String(), JSONPointer: at.Pointer(), Line: m.Line, Column: m.Column, Detail: fmt.Sprintf(format, args...)}
+	return &Problem{Pointer: at.String(), JSONPointer: at.Pointer(), Line: m.Line, Column: m.Column, Detail: prose.Sprintf(format, args...)}
 }
 
 func (r *proofreader) node(y *yaml.Node, at *Path) *Problem {
@@ -275,5 +276,5 @@ func needsQuoting(value string) string {
 	case '@', '%', '`':
 		cause = "no value of YAML begins with " + value[:1]
 	}
-	return fmt.Sprintf("%s; put the whole value in quotes: %.100q", cause, strings.TrimSpace(value))
+	return prose.Sprintf("%s; put the whole value in quotes: %.100q", cause, strings.TrimSpace(value))
 }

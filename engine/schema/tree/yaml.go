@@ -11,6 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"lockstep/engine/prose"
+	"lockstep/engine/value"
 	"lockstep/txlog/system"
 )
 
@@ -78,7 +80,7 @@ type yamlReader struct {
 }
 
 func (r *yamlReader) fail(fault Fault, y *yaml.Node, at *Path, format string, args ...any) *Node {
-	r.ps.Add(Problem{Fault: fault, Pointer: at.String(), JSONPointer: at.Pointer(), Line: y.Line, Column: y.Column, Detail: fmt.Sprintf(format, args...)})
+	r.ps.Add(Problem{Fault: fault, Pointer: at.String(), JSONPointer: at.Pointer(), Line: y.Line, Column: y.Column, Detail: prose.Sprintf(format, args...)})
 	return nil
 }
 
@@ -217,7 +219,7 @@ func scalar(n *Node, y *yaml.Node) (problem string) {
 		}
 		n.Kind, n.Text = Int, strconv.FormatUint(u, 10)
 	case coreFloat.MatchString(text):
-		f, err := strconv.ParseFloat(text, 64)
+		f, err := value.ParseFloat(text)
 		if err != nil {
 			return fmt.Sprintf("the number %s does not fit a double", text)
 		}
