@@ -232,7 +232,7 @@ var shared = []string{"txlog/loglimit", "txlog/outfile", "txlog/sleep", "txlog/s
 var importers = map[string][]string{
 	"github.com/lni/dragonboat/v4":      {"txlog/..."},
 	"github.com/cockroachdb/pebble/v2":  {"engine/store", "txlog", "router/node/internal/storescan"},
-	"github.com/google/cel-go":          {"engine/lang", "engine/model"},
+	"cel.dev/cel-go":                    {"engine/lang", "engine/model"},
 	"github.com/valyala/fasthttp":       {"router", "router/routes/...", "router/node/internal/simkit", "bench/..."},
 	"github.com/hashicorp/cronexpr":     {"policy/cron"},
 	"github.com/klauspost/compress":     {"cmd/lockstep/tabular", "engine/recording", "cmd/lockstep/exporter", "router/compress"},

@@ -3,7 +3,7 @@ package lang
 import (
 	"cmp"
 
-	"github.com/google/cel-go/common/operators"
+	"cel.dev/cel-go/common/operators"
 
 	"lockstep/engine/value"
 )

@@ -3,8 +3,8 @@ package lang
 import (
 	"strings"
 
-	"github.com/google/cel-go/common/ast"
-	"github.com/google/cel-go/common/operators"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 )
 
 // complexity estimates how long the type checker will take for a syntax tree. The checker

@@ -3,7 +3,7 @@ package lang
 import (
 	"slices"
 
-	"github.com/google/cel-go/common/ast"
+	"cel.dev/cel-go/common/ast"
 
 	"lockstep/engine/value"
 )

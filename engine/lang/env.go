@@ -8,13 +8,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/google/cel-go/checker"
-	"github.com/google/cel-go/common"
-	"github.com/google/cel-go/common/ast"
-	"github.com/google/cel-go/common/containers"
-	"github.com/google/cel-go/common/decls"
-	"github.com/google/cel-go/common/operators"
-	"github.com/google/cel-go/parser"
+	"cel.dev/cel-go/checker"
+	"cel.dev/cel-go/common"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/containers"
+	"cel.dev/cel-go/common/decls"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/parser"
 
 	"lockstep/engine/value"
 )
@@ -100,6 +100,7 @@ func newEnv(version uint32, table []function) (*Env, error) {
 		parser.MaxExpressionNodeCount(MaxExprNodes),
 		parser.EnableIdentEscapeSyntax(false),
 		parser.EnableHiddenAccumulatorName(true),
+		parser.EnablePrattParser(false), // syntaxWords and the limits above depend on the ANTLR parser
 	)
 	if err != nil {
 		return nil, fmt.Errorf("building the parser: %w", err)

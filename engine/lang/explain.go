@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/cel-go/common"
-	"github.com/google/cel-go/common/ast"
-	"github.com/google/cel-go/common/operators"
-	"github.com/google/cel-go/common/types"
+	"cel.dev/cel-go/common"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
 
 	"lockstep/engine/prose"
 )
@@ -129,7 +129,7 @@ func (x *explainer) problem(errs []*common.Error) *Problem {
 	switch {
 	case node == nil:
 	case strings.HasPrefix(e.Message, "undeclared reference"):
-		name, _ := between(e.Message, "to '", "' (in")
+		name, _ := between(e.Message, "to '", "'")
 		message, hint = x.undeclared(node, name)
 		column = x.nameColumn(node, name, line, column)
 	case strings.HasPrefix(e.Message, "undefined field"):

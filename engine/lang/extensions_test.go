@@ -3,8 +3,8 @@ package lang
 import (
 	"testing"
 
-	"github.com/google/cel-go/cel"
-	"github.com/google/cel-go/ext"
+	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/ext"
 
 	"lockstep/engine/value"
 )

@@ -1,8 +1,8 @@
 package lang
 
 import (
-	"github.com/google/cel-go/common/ast"
-	"github.com/google/cel-go/common/debug"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/debug"
 )
 
 // nullness says when a function returns null. Unlike its type, this knows what it has checked.

@@ -1,6 +1,6 @@
 package lang
 
-import "github.com/google/cel-go/common/operators"
+import "cel.dev/cel-go/common/operators"
 
 // libraryPreface is the beginning of the page. The number is the newest language version.
 const libraryPreface = `# The standard library of the transaction language

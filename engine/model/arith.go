@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"time"
 
-	"github.com/google/cel-go/common/operators"
+	"cel.dev/cel-go/common/operators"
 )
 
 var signs = map[string]string{

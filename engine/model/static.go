@@ -1,8 +1,8 @@
 package model
 
 import (
-	"github.com/google/cel-go/common/ast"
-	"github.com/google/cel-go/common/operators"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 )
 
 // elementOf returns the static type of a list's elements, which the sum of an empty list

@@ -4,8 +4,8 @@ import (
 	"math/big"
 	"testing"
 
-	"github.com/google/cel-go/common/types"
-	"github.com/google/cel-go/common/types/ref"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
 	"pgregory.net/rapid"
 
 	"lockstep/engine/value"
