@@ -34,7 +34,7 @@ func TestTheApplicationInTheDocs(t *testing.T) {
 		lang, file string
 		check      func(*typedProject) (command []string)
 	}{
-		{"ts", "app.ts", func(p *typedProject) []string { p.tsc("app.ts"); return []string{"node", "app.js"} }},
+		{"ts", "app.ts", func(p *typedProject) []string { p.tsc("app.ts"); return []string{"node", "app.ts"} }},
 		{"python", "app.py", func(p *typedProject) []string { p.mypy("app.py"); return []string{"python3", "app.py"} }},
 		{"go", "main.go", func(p *typedProject) []string { return []string{"go", "run", "."} }},
 	} {

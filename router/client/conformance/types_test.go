@@ -75,7 +75,7 @@ func (p *typedProject) tsc(files ...string) {
 	p.Helper()
 	p.run(append([]string{repository(p, "router/client/typescript/node_modules/.bin/tsc"), "--strict", "--noUnusedLocals",
 		"--noUncheckedIndexedAccess", "--exactOptionalPropertyTypes", "--verbatimModuleSyntax", "--erasableSyntaxOnly",
-		"--target", "es2022", "--module", "nodenext", "--types", "node", "--skipLibCheck"}, files...)...)
+		"--target", "es2022", "--module", "nodenext", "--types", "node", "--skipLibCheck", "--rewriteRelativeImportExtensions"}, files...)...)
 }
 
 // mypy doesn't report errors in the client, which has its own check.
