@@ -1,7 +1,6 @@
 package value
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
 	"math/big"
@@ -15,6 +14,13 @@ const (
 	keptDigits = 800
 	// quickDigits is how many its quick method reads.
 	quickDigits = 19
+	// beyondDoubles is a decimal exponent from which no product with those digits is a normal double.
+	beyondDoubles = 350
+	// doubleBits is the precision of a double.
+	doubleBits = 53
+	// decidingBits are the first bits of a product: a possible zero, those of a double, and one for rounding.
+	decidingBits   = doubleBits + 2
+	smallestNormal = 0x1p-1022
 )
 
 // ParseFloat converts a decimal number as strconv.ParseFloat of Go 1.26 does, because logs have its results.
@@ -62,62 +68,56 @@ func cappedExponent(text string) int {
 
 // quickFloat converts 0.digits × 10^point by its first digits, and reports whether those decide the result.
 func quickFloat(digits string, point int) (float64, bool) {
-	mantissa, _ := strconv.ParseUint(digits[:quickDigits], 10, 64)
-	f, ok := eiselLemire(mantissa, point-quickDigits)
+	first, _ := strconv.ParseUint(digits[:quickDigits], 10, 64)
+	f, ok := quickProduct(first, point-quickDigits)
 	if !ok || strings.Trim(digits[quickDigits:], "0") == "" {
 		return f, ok
 	}
-	above, ok := eiselLemire(mantissa+1, point-quickDigits)
+	above, ok := quickProduct(first+1, point-quickDigits)
 	return f, ok && f == above
 }
 
-// eiselLemire converts mantissa × 10^exponent by the algorithm of Eisel and Lemire. It follows
-// internal/strconv of Go 1.26 (The Go Authors, BSD license), so it gives up on the same numbers.
-func eiselLemire(mantissa uint64, exponent int) (f float64, ok bool) {
-	if exponent < -348 || exponent > 347 {
+// quickProduct returns the double nearest to factor × 10^exponent, unless the quick method gives up on it.
+// It does so for a result that is subnormal or infinite, and if it can't tell how to round.
+func quickProduct(factor uint64, exponent int) (float64, bool) {
+	if max(exponent, -exponent) > beyondDoubles {
 		return 0, false
 	}
-	powerHi, powerLo, scale := powerOfTen(exponent)
-	zeros := bits.LeadingZeros64(mantissa)
-	mantissa <<= zeros
-
-	const dropped = 0x1FF // the bits of the product that are always below the result's 54
-	hi, lo := bits.Mul64(mantissa, powerHi)
-	if hi&dropped == dropped && lo+mantissa < mantissa {
-		middle, lowest := bits.Mul64(mantissa, powerLo)
-		var carry uint64
-		lo, carry = bits.Add64(lo, middle, 0)
-		hi += carry
-		mayCarry := hi&dropped == dropped && lo == math.MaxUint64 && lowest+mantissa < mantissa
-		if mayCarry {
-			return 0, false
-		}
-	}
-	shift := 9 + int(hi>>63)
-	result := hi >> shift
-	mayBeHalfway := lo == 0 && hi&dropped == 0 && result&3 == 1
-	if mayBeHalfway {
+	power, _ := new(big.Rat).SetString("1e" + strconv.Itoa(exponent))
+	exact := new(big.Rat).Mul(new(big.Rat).SetUint64(factor), power)
+	rounded := new(big.Float).SetPrec(doubleBits).SetRat(exact)
+	f, _ := rounded.Float64()
+	isSubnormal := rounded.Cmp(big.NewFloat(smallestNormal)) < 0
+	if isSubnormal || math.IsInf(f, 0) || roundingIsInDoubt(factor, power) {
 		return 0, false
 	}
-	result = (result + 1) >> 1
-	scale += 128 + shift + 1 - zeros
-	if top := scale + bits.Len64(result) - 1; top < -1022 || top > 1023 {
-		return 0, false // subnormal or infinite
-	}
-	return math.Ldexp(float64(result), scale), true
+	return f, true
 }
 
-// powerOfTen returns the first 128 bits of 10^exponent, and the power of two of their last.
-func powerOfTen(exponent int) (hi, lo uint64, scale int) {
-	const fractionBits = 1400 // leaves more than 128 bits of the smallest power
-	power := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(exponent, -exponent))), nil)
-	n := new(big.Int).Lsh(big.NewInt(1), fractionBits)
-	if exponent < 0 {
-		n.Quo(n, power)
-	} else {
-		n.Mul(n, power)
+// roundingIsInDoubt reports whether the quick method, that of Eisel and Lemire, can't round factor × power.
+// It multiplies by the first 64 bits of the power, and by the first 128 if the rest could matter.
+func roundingIsInDoubt(factor uint64, power *big.Rat) bool {
+	widened := new(big.Int).SetUint64(factor << bits.LeadingZeros64(factor))
+	product, mayCarry := truncatedProduct(widened, power, 64)
+	if mayCarry {
+		if product, mayCarry = truncatedProduct(widened, power, 128); mayCarry {
+			return true
+		}
+		product.Rsh(product, 64)
 	}
-	excess := n.BitLen() - 128
-	first := n.Rsh(n, uint(excess)).FillBytes(make([]byte, 16))
-	return binary.BigEndian.Uint64(first), binary.BigEndian.Uint64(first[8:]), excess - fractionBits
+	// A tie goes down to an even double, but the unknown rest may lift the product above the tie.
+	half := product.BitLen() - doubleBits - 1
+	looksLikeTie := product.Bit(half) == 1 && int(product.TrailingZeroBits()) >= 128-decidingBits
+	return looksLikeTie && product.Bit(half+1) == 0
+}
+
+// truncatedProduct multiplies a factor of 64 bits by the first bits of a power. It reports whether the
+// power's other bits could change the bits that decide the double.
+func truncatedProduct(factor *big.Int, power *big.Rat, length int) (product *big.Int, mayCarry bool) {
+	truncated := new(big.Float).SetPrec(uint(length)).SetMode(big.ToZero).SetRat(power)
+	first, _ := truncated.SetMantExp(truncated, length-truncated.MantExp(nil)).Int(nil)
+	product = new(big.Int).Mul(factor, first)
+	upperBound := new(big.Int).Add(product, factor)
+	rest := uint(64 - decidingBits + length)
+	return product, new(big.Int).Rsh(product, rest).Cmp(upperBound.Rsh(upperBound, rest)) != 0
 }
