@@ -3,13 +3,13 @@ package router
 import (
 	"crypto/sha256"
 	"encoding/json/v2"
-	"fmt"
 	"strings"
 	"sync"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/order"
@@ -69,7 +69,7 @@ func (rq *Request) hashWith(body []byte) entry.Fingerprint {
 	line := append(append(room[:0], rq.HTTP.Method()...), ' ')
 	h.Write(append(append(line, rq.HTTP.Path()...), '\n'))
 	if strings.Contains(rq.Arg+rq.SubArg, "/") { // the path's normal form is the same for a/b and a//b
-		fmt.Fprintf(h, "%q %q\n", rq.Arg, rq.SubArg)
+		h.Write([]byte(prose.Sprintf("%q %q\n", rq.Arg, rq.SubArg)))
 	}
 	h.Write(body)
 	return entry.Fingerprint(h.Sum(nil))

@@ -50,3 +50,38 @@ func mayQuote(call *ast.CallExpr) bool {
 		return ok && quotingVerb.MatchString(literal.Value)
 	})
 }
+
+// Fingerprints and ids are hashes that a retry must find again after an upgrade.
+func TestNoHashDependsOnWhatGoQuotes(t *testing.T) {
+	for _, s := range sources(t) {
+		if s.test {
+			continue
+		}
+		for _, declaration := range s.file.Decls {
+			if !usesSHA256(declaration) {
+				continue
+			}
+			ast.Inspect(declaration, func(n ast.Node) bool {
+				if call, ok := n.(*ast.CallExpr); ok && writesBytes(call) && mayQuote(call) {
+					t.Errorf("%s:%d: what fmt quotes depends on the version of Go; hash the result of prose.Sprintf", s.name, s.line(n))
+				}
+				return true
+			})
+		}
+	}
+}
+
+func usesSHA256(declaration ast.Decl) bool {
+	for n := range ast.Preorder(declaration) {
+		if name, ok := n.(*ast.Ident); ok && name.Name == "sha256" {
+			return true
+		}
+	}
+	return false
+}
+
+// writesBytes reports whether a call formats into a slice or a writer.
+func writesBytes(call *ast.CallExpr) bool {
+	f, ok := call.Fun.(*ast.SelectorExpr)
+	return ok && (f.Sel.Name == "Appendf" || f.Sel.Name == "Fprintf")
+}

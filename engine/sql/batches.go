@@ -14,6 +14,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -166,7 +167,7 @@ func identify(text string, args *arguments, numbers map[int]string) (name, title
 		if word[0] != '\'' {
 			word = foldCase(word)
 		}
-		fmt.Fprintf(h, "%q", cmp.Or(numbers[t.start], word))
+		h.Write([]byte(prose.Quote(cmp.Or(numbers[t.start], word))))
 		if strings.IndexByte("'0123456789", word[0]) >= 0 {
 			word = "?"
 		}

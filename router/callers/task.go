@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"lockstep/engine/access"
+	"lockstep/engine/prose"
 )
 
 // A task token is signed like a session token, by the node that holds the task:
@@ -33,7 +34,7 @@ type Task struct {
 
 // token returns the rights of the task's holders.
 func (t Task) token() Token {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d", t.Name, t.Group, t.Role, t.Created))
+	sum := sha256.Sum256([]byte(prose.Sprintf("%q %q %q %d", t.Name, t.Group, t.Role, t.Created)))
 	token := Token{ID: "t" + hex.EncodeToString(sum[:8]), Name: access.TaskCaller(t.Name), Task: t}
 	if !access.Administers(t.Role) {
 		token.Grants = []Grant{{Role: t.Role, Group: t.Group}}

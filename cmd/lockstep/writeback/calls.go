@@ -11,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/timer"
 	"lockstep/router/client"
 )
@@ -183,7 +184,7 @@ var errOftenRefused = fmt.Errorf("the target has refused it %d times; call its p
 // A call is gone once it is made, so only the recorded outcome keeps a later run from making it twice.
 // That is also true of a call that wasn't overdue yet when it was restored.
 func (r *restorer) nextKey(ctx context.Context, c *client.StoredCall) (key string, wasRestored bool, err error) {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %x", c.ID, c.Revision, c.Stored))
+	sum := sha256.Sum256([]byte(prose.Sprintf("%q %d %x", c.ID, c.Revision, c.Stored)))
 	for attempt := range maxKeys {
 		key := fmt.Sprintf("write-back-%x-%d", sum[:16], attempt)
 		o, err := r.cl.Outcome(ctx, r.Target, key)
