@@ -55,6 +55,8 @@ func insteadOf(function string) string {
 		return insteadOf(asText)
 	case strings.HasPrefix(function, "decimal_"):
 		return "operators, comparisons and sum are exact for decimal(x)"
+	case strings.HasPrefix(function, "uuid"):
+		return "give the column default: tx.uuid(0), or pass the UUID as a parameter"
 	case strings.HasPrefix(function, "ieee754"):
 		return "printf('%!.17g', x) shows all digits of a double"
 	case strings.HasPrefix(function, "regr_"), strings.HasPrefix(function, "skewness"), strings.HasPrefix(function, "kurtosis"):

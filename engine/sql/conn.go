@@ -114,7 +114,7 @@ func (c *conn) open() (err error) {
 			return err
 		}
 	}
-	c.db.SetInterrupt(progress{context.Background(), c, yieldCounter(c.db)})
+	c.db.SetInterrupt(progress{context.Background(), c})
 	return errors.Join(
 		// With a small cache, sorts go to spillFS instead of exhausting SQLite's own memory.
 		c.db.Exec("PRAGMA cache_size=-1000; PRAGMA temp_store=FILE"),

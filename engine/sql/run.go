@@ -3,10 +3,8 @@ package sql
 import (
 	"cmp"
 	"context"
-	"reflect"
+	"runtime"
 	"time"
-
-	"github.com/ncruces/go-sqlite3"
 
 	"lockstep/engine"
 	"lockstep/engine/schema"
@@ -33,6 +31,8 @@ const (
 	pollEvery = 2000
 	// yieldAfter is the cost from which a statement yields the processor: about the 10 ms of a time slice in Go.
 	yieldAfter = 250_000
+	// yieldEvery is the number of calls of the progress handler between two yields.
+	yieldEvery = 16
 )
 
 // Options say where one statement runs, and limit it.
@@ -85,6 +85,7 @@ type run struct {
 	outOfMemory            bool   // it has asked for too much since it began anew
 	hasBorrowed            bool   // merged rows have taken some memory
 	bulk                   uint64 // the part of cost that is for bytes
+	lateCalls              uint64 // of the progress handler, since the cost has reached yieldAfter
 	// err is the first error of our callbacks. SQLite would pass on only its text.
 	err error
 }
@@ -174,17 +175,7 @@ func (r *run) open(t *table, x *schema.Index) (*engine.Cursor, error) {
 // progress is SQLite's progress handler. The library offers that only as calls of a context's Err.
 type progress struct {
 	context.Context
-	conn  *conn
-	calls *uint8 // see yieldCounter
-}
-
-// yieldCounter returns the library's private count of calls of the progress handler. The library yields
-// the processor at every 16th, which wakes an idle one. That takes up to a tenth of a short statement's time.
-func yieldCounter(db *sqlite3.Conn) *uint8 {
-	if f := reflect.ValueOf(db).Elem().FieldByName("gosched"); f.Kind() == reflect.Uint8 {
-		return (*uint8)(f.Addr().UnsafePointer())
-	}
-	return new(uint8)
+	conn *conn
 }
 
 func (p progress) Err() error {
@@ -192,8 +183,18 @@ func (p progress) Err() error {
 		p.conn.stepping = false
 		return p.conn.run.charge(rowCost)
 	}
-	if p.conn.run.cost < yieldAfter {
-		*p.calls = 0
-	}
+	p.conn.run.yieldIfLong()
 	return p.conn.run.charge(progressCost)
+}
+
+// yieldIfLong lets other goroutines go ahead of a long statement. A short one never yields, because
+// that wakes an idle processor, which takes up to a tenth of its time.
+func (r *run) yieldIfLong() {
+	if r.cost < yieldAfter {
+		return
+	}
+	r.lateCalls++
+	if r.lateCalls%yieldEvery == 0 {
+		runtime.Gosched()
+	}
 }

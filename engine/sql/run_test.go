@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ncruces/go-sqlite3"
-
 	"lockstep/engine"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/value"
@@ -44,14 +42,4 @@ func TestSubqueriesShareTheRowsOfAnIndex(t *testing.T) {
 	g.transact(`{"steps": [{"update": {"table": "numbers", "key": ["123"], "set": {"n": "5000"}}}]}`)
 	check("name123", Options{}, 111, 111)
 	check("name1", Options{}, 11_112, 20_000) // not all of its 11,111 rows fit
-}
-
-func TestTheLibraryCountsTowardsItsNextYield(t *testing.T) {
-	db := must(sqlite3.Open(":memory:"))
-	defer db.Close()
-	calls := yieldCounter(db)
-	must(0, db.Exec("with n(i) as (select 1 union all select i + 1 from n limit 500) select sum(i) from n"))
-	if *calls == 0 {
-		t.Error("go-sqlite3 no longer counts in its field gosched: adapt or remove yieldCounter")
-	}
 }
