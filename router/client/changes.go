@@ -107,16 +107,16 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 	return func(yield func(*Event, error) bool) {
 		o := o
 		var told feedReports
+		var silence time.Duration
+		if o.Layout {
+			silence = layoutSilence
+		}
 		err := c.follow(ctx, feedSource{
 			endless:   !o.Once,
 			impatient: o.Layout, // the keeper of a copy must learn that it is out of date
 			call:      func() *call { return changesCall(group, &o) },
-			read: func(body io.ReadCloser) error {
-				if o.Layout {
-					body = watchSilence(body, layoutSilence)
-				}
-				return readChanges(body, &o, &told, yield)
-			},
+			read:      func(body io.ReadCloser) error { return readChanges(body, &o, &told, yield) },
+			silence:   silence,
 		})
 		if err != nil {
 			yield(nil, err)

@@ -66,10 +66,21 @@ func TestAMessageHasAJSONNumberAsANumber(t *testing.T) {
 
 func TestATagThatEncodingJSONIgnoresIsIgnored(t *testing.T) {
 	value := struct {
-		At time.Time `json:"at,format:unix"`
+		At time.Time `json:"at,case:unknown"`
 	}{}
 	if got := bodyOfCall(t, callsWith(t, value)["SQL"]); !strings.Contains(got, `"at":"0001-01-01T00:00:00Z"`) {
 		t.Errorf("sent %s", got)
+	}
+}
+
+func TestATagThatEncodingJSONRefusesIsNamed(t *testing.T) {
+	value := struct {
+		At time.Time `json:"at,format:unix"`
+	}{}
+	cl, n := answering(t, `{"id":"a","status":"committed","revision":1}`)
+	_, err := cl.Topic("g", "t").Append(t.Context(), client.NewMessage{Value: value})
+	if err == nil || !strings.Contains(err.Error(), "field At") || len(n.requests()) > 0 {
+		t.Errorf("got %v after %d requests", err, len(n.requests()))
 	}
 }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,6 +73,8 @@ type feedSource struct {
 	endless bool
 	// impatient means that it waits through none.
 	impatient bool
+	// silence is how long an answer may be silent, unless it is zero.
+	silence time.Duration
 }
 
 // follow reads a feed from one server after another. It returns nil if the iteration is over. It gives
@@ -84,9 +87,9 @@ func (c *Client) follow(ctx context.Context, f feedSource) error {
 		if !moved.IsZero() {
 			r.patience = silence
 		}
-		body, err := c.begin(ctx, r)
+		body, err := c.beginWatched(ctx, r, cmp.Or(f.silence, silence))
 		if err == nil {
-			err = f.read(watchSilence(body, silence))
+			err = f.read(body)
 			_ = body.Close() // it was only read
 			p, refused := errors.AsType[*Problem](err)
 			final := refused && !p.Retryable && !c.renews(ctx, r.authorization, err)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"encoding/json"
-	"io"
 	"time"
 )
 
@@ -50,18 +49,3 @@ type ColumnLayout struct {
 
 // layoutSilence is how long a feed with layouts may be silent. Its server writes every few seconds.
 const layoutSilence = 10 * time.Second
-
-// silenceWatch closes a body if one read takes too long.
-type silenceWatch struct {
-	io.ReadCloser
-	patience time.Duration
-}
-
-func watchSilence(body io.ReadCloser, patience time.Duration) io.ReadCloser {
-	return silenceWatch{body, patience}
-}
-
-func (w silenceWatch) Read(p []byte) (int, error) {
-	defer time.AfterFunc(w.patience, func() { _ = w.Close() }).Stop()
-	return w.ReadCloser.Read(p)
-}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"encoding"
-	jsonv1 "encoding/json"
 	stdjson "encoding/json"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -21,7 +20,7 @@ func Unmarshal(data []byte, v any) error {
 	if err == nil || !errors.As(err, &mismatch) || mismatch.Value != "string" || !isInteger(mismatch.Type.Kind()) {
 		return err
 	}
-	if json.Unmarshal(data, v, jsonv1.DefaultOptionsV1(), json.WithUnmarshalers(integers)) != nil {
+	if json.Unmarshal(data, v, stdjson.DefaultOptionsV1(), json.WithUnmarshalers(integers)) != nil {
 		return err // its error names the position
 	}
 	return nil

@@ -76,12 +76,12 @@ func (r *TableRows) open() (err error) {
 	for range r.client.servers {
 		ctx, cancel := context.WithCancelCause(r.ctx)
 		patience := r.client.cfg.Timeout
-		timer := time.AfterFunc(patience, func() { cancel(fmt.Errorf("the server sent nothing for %s", patience)) })
+		timer := cancelAfter(patience, cancel)
 		var response *http.Response
 		response, err = r.client.beginResponse(ctx, request)
 		silent := !timer.Stop()
 		if err == nil {
-			r.body = &watchedBody{response.Body, timer, patience, cancel}
+			r.body = &watchedBody{response.Body, patience, cancel}
 			return r.accept(response.Header)
 		}
 		if cancel(nil); !silent {
@@ -94,7 +94,7 @@ func (r *TableRows) open() (err error) {
 
 func (r *TableRows) accept(h http.Header) error {
 	if !strings.HasPrefix(h.Get("Content-Type"), typeNDJSON) {
-		r.body.close()
+		_ = r.body.Close() // it was only read
 		return errors.New("the server runs an earlier version that can't stream tables: upgrade it, or ask another node")
 	}
 	r.Revision, r.received, r.lines = revision(h), rowTally{}, bufio.NewScanner(r.body)
@@ -145,7 +145,7 @@ func (r *TableRows) receive() error {
 }
 
 func (r *TableRows) resume(cause error) {
-	r.body.close()
+	_ = r.body.Close() // it was only read
 	r.failures++
 	p, reported := errors.AsType[*Problem](cause)
 	switch {
@@ -179,24 +179,5 @@ func (r *TableRows) Err() error { return r.err }
 // Close ends the stream. It may be called more than once.
 func (r *TableRows) Close() {
 	r.closed = true
-	r.body.close()
-}
-
-// watchedBody cancels its request if one read takes too long.
-type watchedBody struct {
-	body     io.ReadCloser
-	timer    *time.Timer
-	patience time.Duration
-	cancel   context.CancelCauseFunc
-}
-
-func (b *watchedBody) Read(p []byte) (int, error) {
-	b.timer.Reset(b.patience)
-	defer b.timer.Stop()
-	return b.body.Read(p)
-}
-
-func (b *watchedBody) close() {
-	_ = b.body.Close() // it was only read
-	b.cancel(nil)
+	_ = r.body.Close() // it was only read
 }

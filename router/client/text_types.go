@@ -1,7 +1,7 @@
 package client
 
 import (
-	jsonv1 "encoding/json"
+	stdjson "encoding/json"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
@@ -20,7 +20,7 @@ func TextTypes(params any) map[string]any {
 	mark := NewID() // no string of the caller begins with it
 	marked := json.JoinMarshalers(marking[Decimal](mark+"decimal"), marking[Date](mark+"date"), marking[time.Time](mark+"timestamp"))
 	var plain any
-	if text, err := json.Marshal(params, jsonv1.DefaultOptionsV1(), json.WithMarshalers(marked)); err == nil {
+	if text, err := json.Marshal(params, stdjson.DefaultOptionsV1(), json.WithMarshalers(marked)); err == nil {
 		_ = json.Unmarshal(text, &plain) // sending such params fails too
 	}
 	if types, ok := marksIn(plain, mark).(map[string]any); ok {
@@ -76,7 +76,7 @@ func partTextTypes(parts []Part) (all []map[string]any) {
 			continue
 		}
 		types, declared := TextTypes(p.Params), map[string]any{}
-		if text, err := jsonv1.Marshal(p.Types); err == nil {
+		if text, err := stdjson.Marshal(p.Types); err == nil {
 			_ = json.Unmarshal(text, &declared) // the node reports mistakes
 		}
 		for name := range declared {

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	jsonv1 "encoding/json"
 	stdjson "encoding/json"
 	"encoding/json/v2"
 	"fmt"
@@ -133,10 +132,9 @@ func (c *Client) topicCall(ctx context.Context, r *call, into any) (stdjson.RawM
 
 // textDurations behaves like encoding/json, but durations are strings such as "30s".
 var textDurations = json.JoinOptions(
-	jsonv1.DefaultOptionsV1(),
+	stdjson.DefaultOptionsV1(),
 	json.WithMarshalers(json.JoinMarshalers(
 		exactTimes,
-		standardNumbers,
 		json.MarshalFunc(func(d time.Duration) ([]byte, error) { return json.Marshal(durationText(d)) }),
 	)),
 	json.WithUnmarshalers(json.UnmarshalFunc(func(quoted []byte, d *time.Duration) (err error) {
