@@ -71,12 +71,12 @@ func NewMatcher(document []byte, name string, mapped, ignored []string) (*Matche
 		}
 	}
 	for _, text := range mapped {
-		i := strings.LastIndexByte(text, '=')
-		column := m.named(text[i+1:])
-		if i < 0 || column == "" {
+		name, target, found := strings.CutLast(text, "=")
+		column := m.named(target)
+		if !found || column == "" {
 			return nil, fmt.Errorf("--map %q: write NAME=COLUMN, where COLUMN is one of %s", text, strings.Join(m.columns(), ", "))
 		}
-		m.rules = append(m.rules, rule{"--map", text[:i], column})
+		m.rules = append(m.rules, rule{"--map", name, column})
 	}
 	for _, text := range ignored {
 		m.rules = append(m.rules, rule{"--ignore", text, ""})

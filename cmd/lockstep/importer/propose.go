@@ -52,11 +52,11 @@ type proposed struct {
 func Propose(ctx context.Context, in *io.SectionReader, o tabular.Options, mapped, ignored []string) (*Proposal, error) {
 	flags := &Matcher{}
 	for _, text := range mapped {
-		i := strings.LastIndexByte(text, '=')
-		if i < 0 || !lang.IsColumnName(text[i+1:]) {
+		name, column, found := strings.CutLast(text, "=")
+		if !found || !lang.IsColumnName(column) {
 			return nil, fmt.Errorf("--map %q: write NAME=COLUMN, where COLUMN is a name such as unit_price", text)
 		}
-		flags.rules = append(flags.rules, rule{"--map", text[:i], text[i+1:]})
+		flags.rules = append(flags.rules, rule{"--map", name, column})
 	}
 	for _, text := range ignored {
 		flags.rules = append(flags.rules, rule{"--ignore", text, ""})
