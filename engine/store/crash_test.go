@@ -51,7 +51,7 @@ func TestCrashLeavesAPrefixOfCommits(t *testing.T) {
 // The same at every single write to the disk, not only between commits: the disk is
 // cloned as a crash would leave it before each write, sync, rename or removal.
 func TestCrashAtEveryStepOfTheDisk(t *testing.T) {
-	base := vfs.NewCrashableMem()
+	base := newBusyDisk()
 	rng := rand.New(rand.NewPCG(4, 5))
 	var durable atomic.Int64
 	var clones []clone

@@ -171,7 +171,7 @@ func TestAnOpenBatchFollowsRewritesButNoRecovery(t *testing.T) {
 
 // Commits are made and flushed in the old contents during the copy, and fill files of the backlog.
 func TestRewriteCutAtEveryStep(t *testing.T) {
-	base := vfs.NewCrashableMem()
+	base := newBusyDisk()
 	rng := rand.New(rand.NewPCG(7, 8))
 	var durable atomic.Int64
 	var cutting atomic.Bool

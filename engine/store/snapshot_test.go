@@ -220,7 +220,7 @@ func TestRecoveryCutAtEveryStep(t *testing.T) {
 	stream, newSum := save(t, from), sumOf(contentsOf(t, from))
 	check(t, from.Close())
 
-	base := vfs.NewCrashableMem()
+	base := newBusyDisk()
 	var clones []*vfs.MemFS
 	var recovering atomic.Bool
 	step := 0
