@@ -199,6 +199,7 @@ func TestBrokenRequests(t *testing.T) {
 		"\x16\x03\x01\x02\x00\x01\x00\r\n\r\n":                                                   `"code":"malformed"`,
 		"GET /healthz HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 20_000) + "\r\n\r\n":     `"code":"header_too_large"`,
 		"POST " + transactionsPath + " HTTP/1.1\r\nHost: x\r\nContent-Length: many\r\n\r\n":      `"code":"malformed"`,
+		"GET /healthz HTTP/1.1\r\nHost: x\r\nContent-Type: a/b\r\nContent-Type: c/d\r\n\r\n":     "Content-Type and Content-Length only once",
 		"POST " + transactionsPath + " HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n\r\n": `"code":"malformed"`,
 	} {
 		conn := connect(t, addr)

@@ -234,7 +234,8 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 		_ = ctx.Conn().SetWriteDeadline(time.Unix(1, 0))
 		return
 	}
-	p := &api.Problem{Code: "malformed", Detail: "this is not a valid HTTP request"}
+	const advice = "end its lines with CRLF, and send Content-Type and Content-Length only once"
+	p := &api.Problem{Code: "malformed", Detail: "this is not a valid HTTP request: " + advice}
 	var small *fasthttp.ErrSmallBuffer
 	switch {
 	case errors.As(err, &small):

@@ -139,7 +139,6 @@ func (mon *Monitor) receiveReport(from uint64, report []byte) {
 		return
 	}
 	var r NodeReport
-	// This decoder has the standard one's rules, and takes 60% of its time.
 	if err := json.Unmarshal(report, &r); err != nil {
 		mon.Self.Log.Warn("a peer's status can't be read", "peer", id.String(), "error", err)
 		return
