@@ -31,6 +31,7 @@ func Encrypted(head []byte) bool { return string(head) == magic }
 
 // NewKey generates a secret identity and its public recipient.
 func NewKey() (identity, recipient string, err error) {
+	//lint:ignore SA1019 age before 1.3 can't read the newer kind of key, whose public half is also very long
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", "", fmt.Errorf("make a key: %w", err)
@@ -90,6 +91,7 @@ func recipientsOf(keys []string) (out []age.Recipient, err error) {
 		if strings.HasPrefix(strings.ToUpper(key), "AGE-SECRET-KEY-") {
 			return nil, fmt.Errorf("key %d for backups is a secret one: give the public one that belongs to it, which begins with age1, and keep the secret one away from the nodes", i+1)
 		}
+		//lint:ignore SA1019 existing keys are X25519, and must keep working
 		list, err := age.ParseRecipients(strings.NewReader(key))
 		if err != nil || len(list) != 1 {
 			return nil, fmt.Errorf("key %d for backups is not an age public key: such a key begins with age1, and lockstep backup key makes one", i+1)

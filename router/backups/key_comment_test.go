@@ -9,6 +9,7 @@ import (
 )
 
 func TestAKeyMayHaveACommentInLatin1(t *testing.T) {
+	//lint:ignore SA1019 users have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

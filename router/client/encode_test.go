@@ -66,6 +66,7 @@ func TestAMessageHasAJSONNumberAsANumber(t *testing.T) {
 
 func TestATagThatEncodingJSONIgnoresIsIgnored(t *testing.T) {
 	value := struct {
+		//lint:ignore SA5008 the tag is wrong on purpose
 		At time.Time `json:"at,case:unknown"`
 	}{}
 	if got := bodyOfCall(t, callsWith(t, value)["SQL"]); !strings.Contains(got, `"at":"0001-01-01T00:00:00Z"`) {
