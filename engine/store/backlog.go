@@ -12,11 +12,11 @@ import (
 )
 
 // pieceBytes is the size at which the backlog moves from memory to a file. The commit that writes the
-// file takes about a millisecond longer.
+// file takes about a millisecond longer, or one sync longer if the system can't write it in the background.
 const pieceBytes = 1 << 20
 
 // backlog is the queue of the commits that rewritten contents still lack. It joins them into pieces, each
-// of which is one batch. Full pieces are files, which are not synced, because a crash ends the rewrite.
+// of which is one batch. Full pieces are files. They needn't be durable, because a crash ends the rewrite.
 type backlog struct {
 	fs  vfs.FS
 	dir string
@@ -73,6 +73,10 @@ func (q *backlog) spill() error {
 		return diskError("create", file.path, err)
 	}
 	_, err = f.Write(piece)
+	if err == nil {
+		// Otherwise the operating system writes many pieces at once, which stalls the logs of all groups on this disk.
+		_, err = f.SyncTo(int64(len(piece)))
+	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return diskError("write", file.path, err)
 	}

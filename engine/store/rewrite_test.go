@@ -50,7 +50,7 @@ func TestRewritesDuringCommitsAndReads(t *testing.T) {
 		}
 		check(t, errors.Join(b.Close(), twin.Close()))
 
-		fs := vfs.NewCrashableMem()
+		fs := newBusyDisk()
 		s := open(t, fs)
 		var committed, durable, rewrites atomic.Int64
 		var others sync.WaitGroup
@@ -218,7 +218,7 @@ func TestRewriteCutAtEveryStep(t *testing.T) {
 // A commit that arrives just before the switch is flushed by it, because the log may rely on a Flush of the
 // old contents.
 func TestTheSwitchKeepsTheLastFlush(t *testing.T) {
-	base := vfs.NewCrashableMem()
+	base := newBusyDisk()
 	var s *Store
 	var late sync.Once
 	var copied atomic.Bool
@@ -318,6 +318,34 @@ func TestAFailedRemovalNamesTheFolder(t *testing.T) {
 	stuck.Store(false)
 	check(t, s.Rewrite(RewriteOptions{}))
 	wantFolders(t, fs, contentsName(3))
+}
+
+// Otherwise the operating system writes many pieces at once, and the logs on that disk wait for it.
+func TestEachPieceOfTheBacklogGoesToTheDiskAtOnce(t *testing.T) {
+	const pieces = 5
+	var written, sent int
+	fs := errorfs.Wrap(vfs.NewMem(), changes(func(op errorfs.Op) error {
+		if !strings.HasSuffix(op.Path, ".commits") {
+			return nil
+		}
+		switch op.Kind {
+		case errorfs.OpFileWrite:
+			written++
+		case errorfs.OpFileSyncTo:
+			sent++
+		}
+		return nil
+	}))
+	s := open(t, fs)
+	check(t, s.Rewrite(afterSnapshot(func() {
+		for i := range pieces {
+			set(t, s, fmt.Sprint(i), strings.Repeat("x", pieceBytes))
+		}
+	})))
+	check(t, s.Close())
+	if written != pieces || sent != pieces {
+		t.Errorf("%d pieces were written, and %d sent to the disk, want %d", written, sent, pieces)
+	}
 }
 
 // Each flush of the new contents lets more commits arrive than a switch may have left.

@@ -19,7 +19,7 @@ import (
 // NAME, recover NAME [cut=BYTES], files, snapshot, past (scan of the last snapshot).
 func TestStories(t *testing.T) {
 	datadriven.Walk(t, "testdata/story", func(t *testing.T, path string) {
-		st := &story{t: t, base: vfs.NewCrashableMem(), saved: map[string][]byte{}}
+		st := &story{t: t, base: newBusyDisk(), saved: map[string][]byte{}}
 		st.open()
 		defer func() { check(t, st.s.Close()) }()
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -30,7 +30,7 @@ func TestStories(t *testing.T) {
 
 type story struct {
 	t     *testing.T
-	base  *vfs.MemFS
+	base  *busyDisk
 	full  atomic.Bool
 	s     *Store
 	snap  *Snapshot
@@ -71,7 +71,7 @@ func (st *story) run(d *datadriven.TestData) string {
 	case "flush":
 		return result(st.s.Flush())
 	case "crash":
-		st.base = st.base.CrashClone(vfs.CrashCloneCfg{})
+		st.base = &busyDisk{MemFS: st.base.CrashClone(vfs.CrashCloneCfg{})}
 		check(st.t, st.s.Close())
 		st.open()
 		return scan(st.s.NewIter(nil, nil))
