@@ -18,6 +18,7 @@ import (
 	"filippo.io/age"
 
 	"lockstep/txlog/outfile"
+	"lockstep/txlog/system"
 )
 
 // staleAfter is the age at which an unsent backup is discarded.
@@ -161,9 +162,15 @@ func (s *Store) Write(ctx context.Context, w Writing) (bytes int64, err error) {
 	return bytes, s.send(ctx, w.Name, w.Progress)
 }
 
+// diskFile is what fill needs of an os.File.
+type diskFile interface {
+	system.WriteSyncer
+	io.ReadSeeker
+}
+
 // fill writes the file, checks it and reads it back. It adds the stored bytes to sum, a new SHA-256.
-func (s *Store) fill(f *os.File, w *Writing, sum hash.Hash) (int64, error) {
-	out, err := sealed(io.MultiWriter(f, sum), s.to)
+func (s *Store) fill(f diskFile, w *Writing, sum hash.Hash) (int64, error) {
+	out, err := sealed(io.MultiWriter(system.SyncInPieces(f), sum), s.to)
 	if err != nil {
 		return 0, fmt.Errorf("encrypt the backup: %w", err)
 	}

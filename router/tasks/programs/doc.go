@@ -15,7 +15,7 @@
 // # Restarts, forks and restores
 //
 // The folders are a cache. Each has a new name, which nobody learns until it is complete, and a node
-// that starts removes them all. So nothing needs a sync, and no crash, or change while the node was
+// that starts removes them all. So nothing must be durable, and no crash, or change while the node was
 // down, can leave a folder that is trusted. Only the catalog's definitions are fetched, so the files of
 // a fork or a restored group stay unused until somebody defines a task.
 //

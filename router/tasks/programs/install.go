@@ -87,8 +87,9 @@ func (s *Store) fetch(ctx context.Context, n need, from io.Reader, size int64) (
 		return nil, err
 	}
 	sum := sha256.New()
+	to := io.MultiWriter(system.SyncInPieces(f), sum)
 	for err == nil {
-		if _, err = io.CopyN(io.MultiWriter(f, sum), from, 1<<20); err == nil {
+		if _, err = io.CopyN(to, from, 1<<20); err == nil {
 			err = ctx.Err()
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"lockstep/txlog/system"
 )
 
 // Only the node's user needs a program. These modes have no setuid bit.
@@ -71,7 +73,7 @@ func (l *listing) writeFiles(root *os.Root, names []string, m *member) error {
 	if err != nil {
 		return notCreated(first, err)
 	}
-	if _, err = io.Copy(f, m.content); err == nil && mode == executableMode {
+	if _, err = io.Copy(system.SyncInPieces(f), m.content); err == nil && mode == executableMode {
 		err = closeExecutable(root, first, f)
 	} else {
 		err = errors.Join(err, f.Close())

@@ -1,0 +1,35 @@
+package system
+
+import "io"
+
+// pieceBytes is little enough for a disk to write in some milliseconds.
+const pieceBytes = 4 << 20
+
+// WriteSyncer is a file that is being written.
+type WriteSyncer interface {
+	io.Writer
+	Sync() error
+}
+
+// SyncInPieces returns a writer that syncs a file after every few MiB. It doesn't sync the last piece.
+// Nodes write large files through it. Otherwise the operating system writes such a file all at once,
+// and the logs on the same disk wait for that.
+func SyncInPieces(file WriteSyncer) io.Writer { return &pieceWriter{file: file} }
+
+type pieceWriter struct {
+	file     WriteSyncer
+	unsynced int
+}
+
+// Write syncs first, because io.CopyN drops an error that comes with all bytes written.
+func (w *pieceWriter) Write(b []byte) (int, error) {
+	if w.unsynced >= pieceBytes {
+		if err := w.file.Sync(); err != nil {
+			return 0, err
+		}
+		w.unsynced = 0
+	}
+	n, err := w.file.Write(b)
+	w.unsynced += n
+	return n, err
+}
