@@ -196,7 +196,7 @@ func TestClientVanishesInBody(t *testing.T) {
 func TestBrokenRequests(t *testing.T) {
 	addr := bankServer(t)
 	for sent, want := range map[string]string{
-		"\x16\x03\x01\x02\x00\x01\x00\r\n\r\n":                                                   `"code":"malformed"`,
+		"\x16\x03\x01\x02\x00\x01\x00\r\n\r\n":                                                   "use TLS only if",
 		"GET /healthz HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 20_000) + "\r\n\r\n":     `"code":"header_too_large"`,
 		"POST " + transactionsPath + " HTTP/1.1\r\nHost: x\r\nContent-Length: many\r\n\r\n":      `"code":"malformed"`,
 		"GET /healthz HTTP/1.1\r\nHost: x\r\nContent-Type: a/b\r\nContent-Type: c/d\r\n\r\n":     "Content-Type and Content-Length only once",

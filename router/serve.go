@@ -234,8 +234,7 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 		_ = ctx.Conn().SetWriteDeadline(time.Unix(1, 0))
 		return
 	}
-	const advice = "end its lines with CRLF, and send Content-Type and Content-Length only once"
-	p := &api.Problem{Code: "malformed", Detail: "this is not a valid HTTP request: " + advice}
+	p := &api.Problem{Code: "malformed", Detail: "this is not a valid HTTP request: " + malformedAdvice(err)}
 	var small *fasthttp.ErrSmallBuffer
 	switch {
 	case errors.As(err, &small):
@@ -249,6 +248,14 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 	s.refuse(rq, p)
 	s.complete(rq)
 	rq.route.series.observe(ctx.Response.StatusCode(), 0)
+}
+
+// malformedAdvice says how to fix a request that fasthttp has refused.
+func malformedAdvice(err error) string {
+	if errors.Is(err, fasthttp.ErrMissingRequestMethod) || errors.Is(err, fasthttp.ErrUnsupportedRequestMethod) {
+		return "begin it with a method such as GET, and use TLS only if the node has a certificate"
+	}
+	return "end its lines with CRLF, and send Content-Type and Content-Length only once"
 }
 
 // handleClient serves a request that wasn't forwarded by another node.
