@@ -55,7 +55,7 @@ func EscapeNewer(quoted string) string {
 	return b.String()
 }
 
-// Sprintf is fmt.Sprintf, except that %q quotes as Quote does. A format with %q can't also have %T or %p.
+// Sprintf is fmt.Sprintf, except that %q quotes as Quote does. A format with the letter q can't have %T or %p.
 func Sprintf(format string, args ...any) string {
 	if !strings.Contains(format, "q") {
 		return fmt.Sprintf(format, args...)
