@@ -12,7 +12,7 @@ import (
 )
 
 // pieceBytes is the size at which the backlog moves from memory to a file. The commit that writes the
-// file takes about a millisecond longer, or one sync longer if the system can't write it in the background.
+// file takes about a millisecond longer.
 const pieceBytes = 1 << 20
 
 // backlog is the queue of the commits that rewritten contents still lack. It joins them into pieces, each
@@ -24,6 +24,7 @@ type backlog struct {
 	mu      sync.Mutex
 	files   []pieceFile   // oldest first
 	newest  *pebble.Batch // follows the files; nil if it would be empty
+	unsent  []pieceFile   // the files that sendToDisk hasn't seen
 	written int           // number of files so far
 	added   int64         // bytes of all commits so far
 	waiting int64         // bytes that were not taken yet
@@ -73,14 +74,32 @@ func (q *backlog) spill() error {
 		return diskError("create", file.path, err)
 	}
 	_, err = f.Write(piece)
-	if err == nil {
-		// Otherwise the operating system writes many pieces at once, which stalls the logs of all groups on this disk.
-		_, err = f.SyncTo(int64(len(piece)))
-	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return diskError("write", file.path, err)
 	}
 	q.files = append(q.files, file)
+	q.unsent = append(q.unsent, file)
+	return nil
+}
+
+// sendToDisk has the operating system write the new files now. Otherwise it writes many at once, which stalls
+// the logs of all groups on this disk. Commits don't call it, because most file systems make it wait for a sync.
+// It must not run beside take.
+func (q *backlog) sendToDisk() error {
+	q.mu.Lock()
+	files := q.unsent
+	q.unsent = nil
+	q.mu.Unlock()
+	for _, file := range files {
+		f, err := q.fs.OpenReadWrite(file.path, vfs.WriteCategoryUnspecified)
+		if err != nil {
+			return diskError("open", file.path, err)
+		}
+		_, err = f.SyncTo(int64(file.bytes))
+		if err := errors.Join(err, f.Close()); err != nil {
+			return diskError("sync", file.path, err)
+		}
+	}
 	return nil
 }
 
@@ -124,6 +143,9 @@ func (q *backlog) pop() (file pieceFile, piece []byte, err error) {
 	case len(q.files) > 0:
 		file, q.files = q.files[0], q.files[1:]
 		q.waiting -= int64(file.bytes)
+		if len(q.unsent) > len(q.files) { // it is the oldest of those too
+			q.unsent = q.unsent[1:]
+		}
 	default:
 		piece, q.newest = q.newest.Repr(), nil
 		q.waiting -= int64(len(piece))

@@ -146,7 +146,11 @@ func (r *rewrite) mayGoOn() error {
 }
 
 // pause leaves the processor to clients, in proportion to the work since the last pause.
+// The disk writes the backlog's new files meanwhile.
 func (r *rewrite) pause() error {
+	if err := r.backlog.sendToDisk(); err != nil {
+		return err
+	}
 	pauses := time.Duration(quietPauses)
 	added, _, _ := r.backlog.size()
 	if added > r.addedBytes {

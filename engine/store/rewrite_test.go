@@ -321,7 +321,7 @@ func TestAFailedRemovalNamesTheFolder(t *testing.T) {
 }
 
 // Otherwise the operating system writes many pieces at once, and the logs on that disk wait for it.
-func TestEachPieceOfTheBacklogGoesToTheDiskAtOnce(t *testing.T) {
+func TestARewriteSendsItsBacklogToTheDisk(t *testing.T) {
 	const pieces = 5
 	var written, sent int
 	fs := errorfs.Wrap(vfs.NewMem(), changes(func(op errorfs.Op) error {
@@ -340,6 +340,9 @@ func TestEachPieceOfTheBacklogGoesToTheDiskAtOnce(t *testing.T) {
 	check(t, s.Rewrite(afterSnapshot(func() {
 		for i := range pieces {
 			set(t, s, fmt.Sprint(i), strings.Repeat("x", pieceBytes))
+		}
+		if sent > 0 {
+			t.Error("a commit has waited for the disk")
 		}
 	})))
 	check(t, s.Close())
