@@ -88,7 +88,7 @@ func (s *Store) Put(ctx context.Context, name string, content []byte, secret boo
 	}
 	if s.bucket == nil {
 		return s.spool.make(name, true, func(f *os.File) error {
-			_, err := f.Write(content)
+			_, err := system.SyncInPieces(f).Write(content)
 			return err
 		})
 	}

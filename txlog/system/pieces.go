@@ -21,15 +21,22 @@ type pieceWriter struct {
 	unsynced int
 }
 
-// Write syncs first, because io.CopyN drops an error that comes with all bytes written.
-func (w *pieceWriter) Write(b []byte) (int, error) {
-	if w.unsynced >= pieceBytes {
-		if err := w.file.Sync(); err != nil {
-			return 0, err
+// Write syncs a piece only when more follows, because io.CopyN drops an error that comes with all bytes written.
+func (w *pieceWriter) Write(b []byte) (written int, err error) {
+	for written < len(b) {
+		if w.unsynced == pieceBytes {
+			if err := w.file.Sync(); err != nil {
+				return written, err
+			}
+			w.unsynced = 0
 		}
-		w.unsynced = 0
+		end := min(len(b), written+pieceBytes-w.unsynced)
+		n, err := w.file.Write(b[written:end])
+		written += n
+		w.unsynced += n
+		if err != nil {
+			return written, err
+		}
 	}
-	n, err := w.file.Write(b)
-	w.unsynced += n
-	return n, err
+	return written, nil
 }
