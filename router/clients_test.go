@@ -200,6 +200,9 @@ func TestBrokenRequests(t *testing.T) {
 		"GET /healthz HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 20_000) + "\r\n\r\n":     `"code":"header_too_large"`,
 		"POST " + transactionsPath + " HTTP/1.1\r\nHost: x\r\nContent-Length: many\r\n\r\n":      `"code":"malformed"`,
 		"GET /healthz HTTP/1.1\r\nHost: x\r\nContent-Type: a/b\r\nContent-Type: c/d\r\n\r\n":     "Content-Type and Content-Length only once",
+		"GET /healthz HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer t\n\r\n\r\n":                  "no line break in a token",
+		"GET /healthz HTTP/1.1\r\n\r\n":                                                          "one Host header",
+		"GET http://u:p@x/healthz HTTP/1.1\r\nHost: x\r\n\r\n":                                   "no user or password",
 		"POST " + transactionsPath + " HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n\r\n": `"code":"malformed"`,
 	} {
 		conn := connect(t, addr)

@@ -252,10 +252,15 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 
 // malformedAdvice says how to fix a request that fasthttp has refused.
 func malformedAdvice(err error) string {
-	if errors.Is(err, fasthttp.ErrMissingRequestMethod) || errors.Is(err, fasthttp.ErrUnsupportedRequestMethod) {
+	switch {
+	case errors.Is(err, fasthttp.ErrMissingRequestMethod), errors.Is(err, fasthttp.ErrUnsupportedRequestMethod):
 		return "begin it with a method such as GET, and use TLS only if the node has a certificate"
+	case errors.Is(err, fasthttp.ErrorInvalidURI):
+		return "send a valid URL and Host header, with no user or password"
 	}
-	return "end its lines with CRLF, and send Content-Type and Content-Length only once"
+	// The library tells most other causes apart only by their text.
+	return "end its lines with CRLF, and leave no line break in a token or another header; " +
+		"send one Host header, and Content-Type and Content-Length only once"
 }
 
 // handleClient serves a request that wasn't forwarded by another node.
