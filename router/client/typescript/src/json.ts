@@ -85,6 +85,11 @@ function isPlain(value: unknown): boolean {
   return true;
 }
 
+/** Reports whether a value comes from JSON.rawJSON, which older browsers lack. */
+function isRawJson(value: object): value is { rawJSON: string } {
+  return (JSON as { isRawJSON?(value: object): boolean }).isRawJSON?.(value) === true;
+}
+
 function write(value: unknown, place: string): string {
   const refuse = (why: string) => new TypeError(`${place || "the value"} ${why}`);
   switch (typeof value) {
@@ -110,6 +115,7 @@ function write(value: unknown, place: string): string {
       throw refuse(`has the type ${typeof value}, which JSON can't express`);
   }
   if (value === null) return "null";
+  if (isRawJson(value)) return value.rawJSON;
   if (value instanceof Double) return value.value.toExponential();
   if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
   if (value instanceof Date && Number.isNaN(value.getTime())) throw refuse("is an invalid Date");

@@ -22,6 +22,11 @@ test("stringify refuses what would change, and names the place", () => {
   }
 });
 
+test("stringify writes JSON.rawJSON as it is", () => {
+  const value = { list: [JSON.rawJSON("12.50")], lookalike: { rawJSON: "1" } };
+  assert.equal(stringify(value), '{"list":[12.50],"lookalike":{"rawJSON":"1"}}');
+});
+
 test("stringify writes plain values like all others", () => {
   const value = { s: 'a"\n\ud800', n: [-0, 1.5, 1e-7, null, true], gone: undefined, o: { 2: {}, 1: [] } };
   assert.equal(stringify([value, 1n]), `[${stringify(value)},1]`);
