@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/engine/prose"
 	"lockstep/router/client"
 )
@@ -61,7 +62,7 @@ func (e *Export) Where(ctx context.Context, expression string) error {
 		case !client.HasCode(err, "invalid"):
 			return err
 		case first == nil:
-			first = fmt.Errorf("table %s: --where: %w", t.Name, err)
+			first = fmt.Errorf("table %s: --where: %w", t.Name, selection.AdviseRow(err))
 		}
 	}
 	if first != nil && len(fitting) > 0 {
@@ -164,10 +165,10 @@ func (t *Table) query(keys []rowKey, where string) ([]byte, error) {
 	types, prefix := object{}, []string{}
 	for i, name := range t.key {
 		types[name] = t.columns[i].Type
-		prefix = append(prefix, "k."+name)
+		prefix = append(prefix, selection.KeyVariable+"."+name)
 	}
 	scan := object{"table": t.Name, "prefix": prefix, "where": where, "as": "found"}
-	each := object{"in": "params.items", "as": "k", "do": []object{{"scan": scan}}, "collect": "size(found) > 0", "into": "matches"}
+	each := object{"in": "params.items", "as": selection.KeyVariable, "do": []object{{"scan": scan}}, "collect": "size(found) > 0", "into": "matches"}
 	return json.Marshal(object{
 		"steps":  []object{{"each": each}},
 		"types":  object{"items": []object{types}},

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/engine/schema"
 	"lockstep/router/client"
 	"lockstep/router/outline"
@@ -168,12 +169,12 @@ func (j *job) writeRows(ctx context.Context, jobs []*tableJob) ([]*Report, error
 func (j *tableJob) check(ctx context.Context) error {
 	if j.Where != "" {
 		if _, err := j.find(ctx, j.Source, nil, j.Where, client.QueryOptions{}); err != nil {
-			return fmt.Errorf("--where: %w", err)
+			return fmt.Errorf("--where: %w", selection.AdviseRow(err))
 		}
 	}
 	if j.Where != "" && j.bounded {
 		if _, err := j.find(ctx, j.Target, nil, j.Where, client.QueryOptions{}); err != nil {
-			return fmt.Errorf("--where in %s: %w", j.Target, err)
+			return fmt.Errorf("--where in %s: %w", j.Target, selection.AdviseRow(err))
 		}
 	}
 	page, err := j.client.Rows(ctx, j.Target, j.table.name, client.PageOptions{Limit: 1})

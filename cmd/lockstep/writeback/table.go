@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"lockstep/cmd/lockstep/internal/origin"
+	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/engine/prose"
 	"lockstep/router/columntype"
 	"lockstep/router/outline"
@@ -230,11 +231,11 @@ func (t *table) lookup(rows []row, where string) ([]byte, error) {
 			keys[i][name] = r[name]
 		}
 	}
-	scan := object{"table": t.name, "prefix": t.keyOf("k"), "as": "found"}
+	scan := object{"table": t.name, "prefix": t.keyOf(selection.KeyVariable), "as": "found"}
 	if where != "" {
 		scan["where"] = where
 	}
-	each := object{"in": "params.items", "as": "k", "do": []object{{"scan": scan}}, "collect": "found", "into": "matches"}
+	each := object{"in": "params.items", "as": selection.KeyVariable, "do": []object{{"scan": scan}}, "collect": "found", "into": "matches"}
 	return document(each, types, keys, "matches")
 }
 

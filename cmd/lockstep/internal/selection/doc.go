@@ -7,7 +7,9 @@
 //
 // A [Prefix] is a folder. It always ends in a slash, so clinic/1 never selects clinic/10/x.
 //
-// Both read a page at a time, with the caller's rights. Each page of calls has its own revision, so
-// a tenant that is still active may add calls behind the reader. Pauses and holds hide nothing. The
-// package changes nothing and keeps no state.
+// A group evaluates a condition on rows itself. [AdviseRow] only corrects its advice.
+//
+// Calls and prefixes read a page at a time, with the caller's rights. Each page of calls has its own
+// revision, so a tenant that is still active may add calls behind the reader. Pauses and holds hide
+// nothing. The package changes nothing and keeps no state.
 package selection
