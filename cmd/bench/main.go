@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/bench/cluster"
+	"lockstep/cmd/internal/switches"
 	"lockstep/router/client"
 )
 
@@ -79,6 +80,7 @@ Exit codes: 0 all checks pass, 1 a check or the run failed, 2 wrong usage.`,
 		a.topicsCommand(), a.timersCommand(), a.filesCommand(), a.copyCommand(), a.eraseCommand(),
 		a.overloadCommand(), a.compareCommand(), a.reportCommand(),
 	)
+	switches.ShowPlainly(root)
 	return root
 }
 

@@ -90,6 +90,14 @@ func TestUsage(t *testing.T) {
 	}
 }
 
+func TestHelpShowsASwitchWithoutAValue(t *testing.T) {
+	var out, errs bytes.Buffer
+	code := run([]string{"erase", "--help"}, &out, &errs)
+	if help := out.String(); code != exitDone || !strings.Contains(help, "--tls  ") || strings.Contains(help, "true|false") {
+		t.Errorf("exit code %d\n%s", code, help)
+	}
+}
+
 // Scripts rely on these fields of bench throughput -o json. If a check fails, the run fails and
 // reports no throughput.
 func TestResults(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"lockstep/cmd/internal/switches"
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/commands/access"
 	"lockstep/cmd/lockstep/commands/backup"
@@ -81,6 +82,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	complete.Install(root)
 	a.Names = complete.Names
 	cli.ListConnectionFlagsLast(root)
+	switches.ShowPlainly(root)
 	return root
 }
 

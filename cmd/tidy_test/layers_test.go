@@ -41,6 +41,7 @@ var layers = []string{
 	"cmd/lockstep/internal/selection",
 	"cmd/lockstep/internal/origin",
 	"cmd/lockstep/internal/parents",
+	"cmd/internal/switches",
 	"bench", // only tests and deprecated aliases
 	"bench/peers",
 	"bench/benchtest",
