@@ -24,7 +24,7 @@ type backlog struct {
 	mu      sync.Mutex
 	files   []pieceFile   // oldest first
 	newest  *pebble.Batch // follows the files; nil if it would be empty
-	unsent  []pieceFile   // the files that sendToDisk hasn't seen
+	unsent  int           // number of the last files, which sendToDisk hasn't seen
 	written int           // number of files so far
 	added   int64         // bytes of all commits so far
 	waiting int64         // bytes that were not taken yet
@@ -78,29 +78,38 @@ func (q *backlog) spill() error {
 		return diskError("write", file.path, err)
 	}
 	q.files = append(q.files, file)
-	q.unsent = append(q.unsent, file)
+	q.unsent++
 	return nil
 }
 
-// sendToDisk has the operating system write the new files now. Otherwise it writes many at once, which stalls
-// the logs of all groups on this disk. Commits don't call it, because most file systems make it wait for a sync.
-// It must not run beside take.
-func (q *backlog) sendToDisk() error {
-	q.mu.Lock()
-	files := q.unsent
-	q.unsent = nil
-	q.mu.Unlock()
-	for _, file := range files {
-		f, err := q.fs.OpenReadWrite(file.path, vfs.WriteCategoryUnspecified)
-		if err != nil {
-			return diskError("open", file.path, err)
-		}
-		_, err = f.SyncTo(int64(file.bytes))
-		if err := errors.Join(err, f.Close()); err != nil {
-			return diskError("sync", file.path, err)
-		}
+// sendToDisk has the operating system write the oldest unsent file now, and reports whether there was one.
+// Otherwise the system writes many at once, which stalls the logs of all groups on this disk. Commits don't
+// call it, because most file systems make it wait for a sync. It must not run beside take.
+func (q *backlog) sendToDisk() (sent bool, err error) {
+	file, ok := q.popUnsent()
+	if !ok {
+		return false, nil
 	}
-	return nil
+	f, err := q.fs.OpenReadWrite(file.path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return false, diskError("open", file.path, err)
+	}
+	_, err = f.SyncTo(int64(file.bytes))
+	if err := errors.Join(err, f.Close()); err != nil {
+		return false, diskError("sync", file.path, err)
+	}
+	return true, nil
+}
+
+func (q *backlog) popUnsent() (file pieceFile, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.unsent == 0 {
+		return pieceFile{}, false
+	}
+	file = q.files[len(q.files)-q.unsent]
+	q.unsent--
+	return file, true
 }
 
 // size returns the bytes that were ever added, and those that were not taken yet.
@@ -143,9 +152,7 @@ func (q *backlog) pop() (file pieceFile, piece []byte, err error) {
 	case len(q.files) > 0:
 		file, q.files = q.files[0], q.files[1:]
 		q.waiting -= int64(file.bytes)
-		if len(q.unsent) > len(q.files) { // it is the oldest of those too
-			q.unsent = q.unsent[1:]
-		}
+		q.unsent = min(q.unsent, len(q.files))
 	default:
 		piece, q.newest = q.newest.Repr(), nil
 		q.waiting -= int64(len(piece))

@@ -146,26 +146,38 @@ func (r *rewrite) mayGoOn() error {
 }
 
 // pause leaves the processor to clients, in proportion to the work since the last pause.
-// The disk writes the backlog's new files meanwhile.
 func (r *rewrite) pause() error {
-	if err := r.backlog.sendToDisk(); err != nil {
-		return err
-	}
 	pauses := time.Duration(quietPauses)
 	added, _, _ := r.backlog.size()
 	if added > r.addedBytes {
 		pauses = busyPauses
 	}
 	r.addedBytes = added
-	if err := r.sleep(min(time.Since(r.rested)*pauses, maxPause)); err != nil {
+	end := time.Now().Add(min(time.Since(r.rested)*pauses, maxPause))
+	if err := r.sendBacklog(end); err != nil {
+		return err
+	}
+	if err := r.sleep(time.Until(end)); err != nil {
 		return err
 	}
 	r.rested = time.Now()
 	return r.mayGoOn()
 }
 
+// sendBacklog uses a pause to send the backlog's new files to the disk. It sends at least one. If syncs are
+// slow, the others wait for the next pause.
+func (r *rewrite) sendBacklog(end time.Time) error {
+	for {
+		sent, err := r.backlog.sendToDisk()
+		if err != nil || !sent || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
 // catchUp replays the backlog in rounds, until the rest is small enough for commits to wait for it. Only
-// the first round pauses, because the others must be faster than the clients.
+// the first round pauses, because the others must be faster than the clients. For that reason, the others don't
+// send their files to the disk either.
 func (r *rewrite) catchUp() error {
 	pace := r.pause
 	prepare := func() error {

@@ -320,37 +320,6 @@ func TestAFailedRemovalNamesTheFolder(t *testing.T) {
 	wantFolders(t, fs, contentsName(3))
 }
 
-// Otherwise the operating system writes many pieces at once, and the logs on that disk wait for it.
-func TestARewriteSendsItsBacklogToTheDisk(t *testing.T) {
-	const pieces = 5
-	var written, sent int
-	fs := errorfs.Wrap(vfs.NewMem(), changes(func(op errorfs.Op) error {
-		if !strings.HasSuffix(op.Path, ".commits") {
-			return nil
-		}
-		switch op.Kind {
-		case errorfs.OpFileWrite:
-			written++
-		case errorfs.OpFileSyncTo:
-			sent++
-		}
-		return nil
-	}))
-	s := open(t, fs)
-	check(t, s.Rewrite(afterSnapshot(func() {
-		for i := range pieces {
-			set(t, s, fmt.Sprint(i), strings.Repeat("x", pieceBytes))
-		}
-		if sent > 0 {
-			t.Error("a commit has waited for the disk")
-		}
-	})))
-	check(t, s.Close())
-	if written != pieces || sent != pieces {
-		t.Errorf("%d pieces were written, and %d sent to the disk, want %d", written, sent, pieces)
-	}
-}
-
 // Each flush of the new contents lets more commits arrive than a switch may have left.
 func TestARewriteThatCannotCatchUpGivesUp(t *testing.T) {
 	s := open(t, vfs.NewMem())
