@@ -81,6 +81,11 @@ func (n *Names) Only(keep func(name string) bool, text string) string {
 // Without returns a text without the offer. n may be nil.
 func (n *Names) Without(text string) string { return n.Only(func(string) bool { return false }, text) }
 
+// OtherVariable makes a text that suggests a field of one variable suggest that of another.
+func OtherVariable(text, from, to string) string {
+	return strings.ReplaceAll(text, didYouMean+from+".", didYouMean+to+".")
+}
+
 var sentNames = regexp.MustCompile(`(?:(; (tables|procedures|topics)` + are + `)|"(` + itHas + `|` + thereAre + `)|` +
 	UnknownFunction + `\w+(` + didYouMean + `))([\w.-]*[\w-](?:, [\w.-]*[\w-])*)(` + andOthers + `|\?)?`)
 

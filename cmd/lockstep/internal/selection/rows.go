@@ -2,8 +2,8 @@ package selection
 
 import (
 	"errors"
-	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/router/client"
 )
 
@@ -17,10 +17,9 @@ func AdviseRow(err error) error {
 	if !ok {
 		return err
 	}
-	advice := strings.NewReplacer("did you mean "+KeyVariable+".", "did you mean row.")
-	p.Detail = advice.Replace(p.Detail)
+	p.Detail = prose.OtherVariable(p.Detail, KeyVariable, "row")
 	for i := range p.Errors {
-		p.Errors[i].Detail = advice.Replace(p.Errors[i].Detail)
+		p.Errors[i].Detail = prose.OtherVariable(p.Errors[i].Detail, KeyVariable, "row")
 	}
 	return err
 }
