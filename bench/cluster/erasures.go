@@ -56,7 +56,7 @@ func AsErasure(doc json.RawMessage, err error) (api.Erasure, error) {
 	return e, err
 }
 
-// NewSecret returns a value that is too random for the store's compression, so that its files have it as it is.
+// NewSecret returns a value that is too random for the store's compression, so that its files have nearly all of it as it is.
 func NewSecret() string { return rand.Text() }
 
 // CheckErased checks that no node has a secret after an erasure, unless its status names set-aside data there.
@@ -105,7 +105,7 @@ func (c *Cluster) HasPartialState() (has bool, err error) {
 	return has, err
 }
 
-// search returns the files of a node that have each value. It decodes nothing, so it misses a value that spans two blocks.
+// search returns the files of a node that have each value. It decodes nothing.
 func (c *Cluster) search(n *Node, values []string) (map[string][]string, error) {
 	found := map[string][]string{}
 	visit := func(path string, entry fs.DirEntry, err error) error {
@@ -117,11 +117,20 @@ func (c *Cluster) search(n *Node, values []string) (map[string][]string, error) 
 			return nil
 		}
 		for _, value := range values {
-			if bytes.Contains(content, []byte(value)) {
+			if hasSecret(content, value) {
 				found[value] = append(found[value], path)
 			}
 		}
 		return err
 	}
 	return found, c.launcher.Do(func() error { return filepath.WalkDir(n.dir, visit) }) // only its thread sees a small disk
+}
+
+// hasSecret looks for either end of a secret. A few of its letters may equal earlier bytes by chance,
+// and compression then replaces those. It may also span two blocks.
+func hasSecret(content []byte, secret string) bool {
+	const endLetters = 10 // too many to occur by chance
+	n := min(endLetters, len(secret))
+	first, last := secret[:n], secret[len(secret)-n:]
+	return bytes.Contains(content, []byte(first)) || bytes.Contains(content, []byte(last))
 }
