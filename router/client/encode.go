@@ -2,12 +2,18 @@ package client
 
 import (
 	stdjson "encoding/json"
+	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"time"
 )
 
 // marshal writes JSON that has values of the program. It is like encoding/json, but every time keeps its instant.
 func marshal(v any) ([]byte, error) { return json.Marshal(v, valueOptions) }
+
+// marshalIdentity refuses text that isn't UTF-8. marshal replaces such bytes, which could give two users or tenants one name.
+func marshalIdentity(v any) ([]byte, error) {
+	return json.Marshal(v, valueOptions, jsontext.AllowInvalidUTF8(false))
+}
 
 var valueOptions = json.JoinOptions(
 	stdjson.DefaultOptionsV1(),

@@ -51,9 +51,9 @@ func (c *Client) Session(ctx context.Context, o SessionOptions) (*Session, error
 	if o.Expires != 0 {
 		fields["expires"] = durationText(o.Expires)
 	}
-	body, err := marshal(fields)
+	body, err := marshalIdentity(fields)
 	if err != nil {
-		return nil, fmt.Errorf("client: writing the request: %w", err)
+		return nil, fmt.Errorf("client: writing the session's user and claims: %w", err)
 	}
 	a, err := c.do(ctx, &call{method: http.MethodPost, path: "/v1/auth/session", body: body, contentType: typeJSON})
 	if err != nil {

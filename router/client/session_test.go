@@ -33,3 +33,24 @@ func TestAnUnreadableSessionShowsNoToken(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// With their letters replaced, Müller and Möller in Latin-1 would see each other's rows.
+func TestASessionRefusesAUserOrClaimThatIsNotUTF8(t *testing.T) {
+	n := newNode(t, func(_ int, w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"token":"secret"}`) })
+	c := newClient(t, client.Config{}, n.URL)
+	for _, user := range []client.SessionUser{
+		{Name: "M\xfcller"},
+		{Name: "ann", Claims: map[string]string{"tenant": "M\xfcller"}},
+	} {
+		_, err := c.Session(t.Context(), client.SessionOptions{Role: "member", User: &user})
+		if err == nil || !strings.Contains(err.Error(), "user and claims: invalid UTF-8") {
+			t.Errorf("%q: got %v", user.Name, err)
+		}
+	}
+	if sent := n.requests(); len(sent) > 0 {
+		t.Errorf("sent %+v", sent)
+	}
+	if _, err := c.Session(t.Context(), client.SessionOptions{Role: "member", User: &client.SessionUser{Name: "Müller"}}); err != nil {
+		t.Error(err)
+	}
+}
