@@ -79,6 +79,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	}
 	acceptUnits(root)
 	refuseRepeatedSelectors(root)
+	refuseOtherEncodings(root)
 	complete.Install(root)
 	a.Names = complete.Names
 	cli.ListConnectionFlagsLast(root)

@@ -6,14 +6,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"lockstep/cmd/lockstep/cli"
 )
 
 // selectors are the flags that choose data. If a second one replaced the first, a command could reach another tenant.
 var selectors = []string{"where", "filter", "calls", "files", "prefix"}
 
-// singleFlag refuses a second value, and one that isn't UTF-8.
+// singleFlag refuses a second value.
 type singleFlag struct {
 	pflag.Value
 	flag *pflag.Flag
@@ -22,9 +20,6 @@ type singleFlag struct {
 func (f singleFlag) Set(text string) error {
 	if f.flag.Changed && text != f.String() {
 		return errors.New("it is given twice: give one folder, or one expression that joins the conditions with && or ||")
-	}
-	if err := cli.CheckText([]string{text}); err != nil {
-		return err
 	}
 	return f.Value.Set(text)
 }

@@ -12,8 +12,6 @@ import (
 	"testing/fstest"
 
 	"golang.org/x/text/encoding/unicode"
-
-	"lockstep/cmd/lockstep/cli"
 )
 
 func savedAs(t *testing.T, name, content string) string {
@@ -149,23 +147,6 @@ func TestEveryKindOfFileShowsItsDoubts(t *testing.T) {
 		code, out, errs := outcome(t, args...)
 		if said := out + errs; code != 0 || strings.Count(said, "curly quotes") != 1 || !regexp.MustCompile(`(line |yaml:)3\b`).MatchString(said) {
 			t.Errorf("%q: got the exit code %d and %s", args, code, said)
-		}
-	}
-}
-
-// JSON would replace the letter, so != would select the very tenant that it names.
-func TestASelectorInLatin1IsRefused(t *testing.T) {
-	root := newRoot(&cli.App{})
-	for _, command := range [][]string{{"export"}, {"group", "write-back"}} {
-		c, _, err := root.Find(command)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, flag := range []string{"where", "calls", "files"} {
-			err := c.Flags().Set(flag, "row.clinic != 'Z\xfcrich'")
-			if err == nil || !strings.Contains(err.Error(), "not UTF-8") {
-				t.Errorf("%s --%s: got %v", command, flag, err)
-			}
 		}
 	}
 }

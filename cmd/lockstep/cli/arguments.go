@@ -66,10 +66,15 @@ func ParseParams(args []string) (map[string]any, error) {
 func CheckText(args []string) error {
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
-			return Usagef("%.100q is not UTF-8 text, but perhaps Windows-1252 (Latin-1): use UTF-8 in the terminal or the script", arg)
+			return NotText(fmt.Sprintf("%.100q", arg))
 		}
 	}
 	return nil
+}
+
+// NotText is the error for a part of the command line that isn't UTF-8.
+func NotText(what string) error {
+	return Usagef("%s is not UTF-8 text, but perhaps Windows-1252 (Latin-1): use UTF-8 in the terminal or the script", what)
 }
 
 // RevisionFlag is the value of --at-revision. It refuses 0, which would read the present state.

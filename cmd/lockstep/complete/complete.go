@@ -63,6 +63,9 @@ func Placeholders(cmd *cobra.Command) (words []string) {
 	return words
 }
 
+// PlaceholdersAt returns what the argument with index i can stand for.
+func PlaceholdersAt(cmd *cobra.Command, i int) []string { return following(formsOf(cmd), i) }
+
 // Knows reports whether the command can offer names for a placeholder.
 func Knows(cmd *cobra.Command, placeholder string) bool {
 	s, ok := sourceOf(placeholder)

@@ -105,7 +105,7 @@ and the column _group says which one returned a row.
 				return cli.Usagef("--max-lag: must be whole milliseconds, for example 500ms")
 			}
 			interactive := len(args) == 1 && file == "" && !large.wanted && cli.IsInteractive(a.In)
-			if err := cmp.Or(cli.CheckText(args), checkPatternFlags(cmd, args[0]), s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
+			if err := cmp.Or(checkPatternFlags(cmd, args[0]), s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("timeout") {

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+const latin1 = "M\xfcller"
+
+// JSON would replace the letter. Müller and Möller would then be one user, and != would select the tenant that it names.
+func TestTextInLatin1IsRefusedBeforeAnyRequest(t *testing.T) {
+	var requests atomic.Int32
+	s := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusBadRequest)
+	})
+	program := savedAs(t, "program", "#!/bin/sh\n")
+	for _, args := range [][]string{
+		{"export", "g", "t", "--where", "row.clinic != '" + latin1 + "'"},
+		{"group", "write-back", "old", "--to", "g", "--files", latin1},
+		{"token", "session", "--role", "r", "--user", latin1},
+		{"token", "session", "--role", "r", "--user", "ann", "--claims", `{"tenant": "` + latin1 + `"}`},
+		{"query", "g", "p", "--as-role", "r", "--as-user", latin1},
+		{"sql", "g", "select '" + latin1 + "'"},
+		{"tx", "g", `{"procedure": "` + latin1 + `"}`},
+		{"topic", "append", "g", "t", "1", "--message-key", latin1},
+		{"node", "set", "n1", "--label", "owner=" + latin1},
+		{"group", "skip", "g@7", "--reason", latin1},
+		{"task", "apply", "t", "--group", "g", "--env", "OWNER=" + latin1, "--", "/bin/echo"},
+		{"task", "apply", "t", "--group", "g", "--", "/bin/echo", latin1},
+		{"task", "deploy", "t", program, "--group", "g", "--", latin1},
+		{"task", "deploy", "t", program, "--group", "g", "--verify", latin1},
+	} {
+		var said bytes.Buffer
+		code := execute(slices.Insert(args, 2, "--server="+s.URL), strings.NewReader(""), io.Discard, &said)
+		if sent := requests.Swap(0); code != cli.ExitUsage || sent > 0 || !strings.Contains(said.String(), "is not UTF-8") {
+			t.Errorf("%q: got the exit code %d after %d requests, and %s", args, code, sent, &said)
+		}
+	}
+}
+
+func TestAPathMayBeInLatin1(t *testing.T) {
+	path := filepath.Join(t.TempDir(), latin1)
+	if err := os.WriteFile(path, []byte(`{"group": "g"}`), 0o600); err != nil {
+		t.Skipf("this file system takes only UTF-8: %v", err)
+	}
+	var requests atomic.Int32
+	s := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusBadRequest)
+	})
+	for _, args := range [][]string{
+		{"tx", "g", "--file", path},
+		{"task", "apply", "t", path},
+		{"file", "put", "g", "notes", path},
+	} {
+		var said bytes.Buffer
+		execute(slices.Insert(args, 2, "--server="+s.URL), strings.NewReader(""), io.Discard, &said)
+		if requests.Swap(0) == 0 {
+			t.Errorf("%q: sent nothing, and said %s", args, &said)
+		}
+	}
+	// This command starts its own program again, so it can't run inside the test's process.
+	_, _, errs := outcome(t, "consumer", "work", "--server="+s.URL, "g", "t", "c", "--", "cat", path)
+	if requests.Load() == 0 {
+		t.Errorf("consumer work sent nothing, and said %s", errs)
+	}
+}
+
+// A flag's type could hide the bytes from the check, such as by quoting them.
+func TestEachFlagThatIsSentIsCheckedForItsEncoding(t *testing.T) {
+	checked := 0
+	var visit func(*cobra.Command)
+	visit = func(c *cobra.Command) {
+		for _, sub := range c.Commands() {
+			visit(sub)
+		}
+		if cli.ConnectionOf(c) == nil {
+			return
+		}
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			alone := &cobra.Command{}
+			alone.Flags().AddFlag(f)
+			if !isSentAsText(alone, f) || alone.Flags().Set(f.Name, "a="+latin1) != nil {
+				return
+			}
+			checked++
+			err := checkFlagsAreText(alone)
+			if err == nil || !strings.HasPrefix(err.Error(), "--"+f.Name+" is not UTF-8") {
+				t.Errorf("%s --%s: got %v", c.CommandPath(), f.Name, err)
+			}
+		})
+	}
+	visit(newRoot(&cli.App{}))
+	if checked == 0 {
+		t.Error("no flag took the text")
+	}
+}
