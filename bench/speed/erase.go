@@ -24,6 +24,8 @@ const (
 	// eraseTime limits an erasure, and eraseLookEvery keeps the requests for its status from disturbing the figures.
 	eraseTime      = 30 * time.Minute
 	eraseLookEvery = 250 * time.Millisecond
+	// eraseQuiet is how long the nodes must write almost nothing after the table is filled.
+	eraseQuiet = 5 * time.Second
 	// feedTime is how long an erasure waits for the change feed without fast ticks.
 	feedTime = time.Hour
 	// eraseLead is the time for the steps from the beginning of the erasure to that of the measurement.
@@ -121,6 +123,11 @@ func (r *eraseRun) measure(ctx context.Context, usual *ThroughputConfig) (*Erase
 	f := &workloadRun{cluster: r.cluster}
 	defer f.Close()
 	if err := usual.fill(ctx, f); err != nil {
+		return nil, err
+	}
+	// The filling's compactions would slow down the first measurement, and so hide the erasure's cost.
+	r.Progress(waitingForCompactions)
+	if err := awaitCompactions(ctx, r.cluster, min(r.Before, eraseQuiet)); err != nil {
 		return nil, err
 	}
 	if err := r.begin(ctx); err != nil {

@@ -21,9 +21,6 @@ import (
 const (
 	// diskRuns is how often the disk's write rate is measured.
 	diskRuns = 3
-	// quietRate is more than idle nodes write together, in bytes per second, and far less than a
-	// compaction writes.
-	quietRate = 128 << 10
 
 	// The goals of the design that sends files through the log.
 	leastPercentOfDisk = 2.5
@@ -90,7 +87,7 @@ func (r *fileRun) speed(ctx context.Context, result *Files) (check.Results, erro
 
 // measureFile uploads and downloads the file while the cluster has no other work.
 func (r *fileRun) measureFile(ctx context.Context, s *FileSpeed) error {
-	before, err := r.nodeUsage(ctx)
+	before, err := nodeUsage(ctx, r.cluster)
 	if err != nil {
 		return err
 	}
@@ -99,7 +96,7 @@ func (r *fileRun) measureFile(ctx context.Context, s *FileSpeed) error {
 	}
 	sample := func(ctx context.Context, stop <-chan struct{}) error {
 		return await.Repeat(ctx, stop, func() error {
-			now, err := r.nodeUsage(ctx)
+			now, err := nodeUsage(ctx, r.cluster)
 			for i, n := range now {
 				s.Nodes[i].Peak = max(s.Nodes[i].Peak, n.memory)
 			}
@@ -152,42 +149,16 @@ func (r *fileRun) download(ctx context.Context) (float64, error) {
 	return mebibytesPerSecond(r.content.Size, began), nil
 }
 
-// settle waits until the nodes write almost nothing for a time, and returns their usage then.
+// settle waits for the compactions, and returns the nodes' usage then.
 func (r *fileRun) settle(ctx context.Context, s *FileSpeed, quiet time.Duration) ([]reading, error) {
-	r.Progress("waiting until the compactions have settled")
-	now, err := r.nodeUsage(ctx)
-	for end := time.Now().Add(copyTime); err == nil; {
-		if !await.Sleep(ctx, quiet) {
-			return nil, context.Cause(ctx)
-		}
-		before := now
-		if now, err = r.nodeUsage(ctx); err != nil || writtenBetween(before, now) <= quietRate*quiet.Seconds() {
-			break
-		}
-		if time.Now().After(end) {
-			s.Notes = append(s.Notes, fmt.Sprintf("the compactions had not settled after %v", copyTime))
-			break
-		}
+	r.Progress(waitingForCompactions)
+	err := awaitCompactions(ctx, r.cluster, quiet)
+	if errors.Is(err, errUnsettled) {
+		s.Notes = append(s.Notes, err.Error())
+	} else if err != nil {
+		return nil, err
 	}
-	return now, err
-}
-
-// nodeUsage reads the usage of all nodes, in their order.
-func (r *fileRun) nodeUsage(ctx context.Context) ([]reading, error) {
-	var m usageSnapshot
-	for _, n := range r.cluster.Nodes() {
-		if err := m.process(ctx, n.Name, n.PID()); err != nil {
-			return nil, err
-		}
-	}
-	return m.processes, nil
-}
-
-func writtenBetween(before, after []reading) (bytes float64) {
-	for i := range after {
-		bytes += after[i].written - before[i].written
-	}
-	return bytes
+	return nodeUsage(ctx, r.cluster)
 }
 
 // writeRate writes as many bytes as the content has to a new file, syncs it, and returns the rate.

@@ -157,7 +157,7 @@ read and update the others (YCSB's mix A). Measure the time in which the nodes r
 copies and clean their logs, and the throughput during that time. The deleted record must
 then be in no node's files.
 
-An erasure first waits for the change feed and for ids. bench shortens that wait to seconds,
+An erasure first waits for the change feed and for ids. bench shortens that wait from hours,
 and measures the usual throughput during it.`,
 		Example: `  bench erase
   bench erase --records 100000 --connections 16 -o json`,
@@ -172,6 +172,6 @@ and measures the usual throughput during it.`,
 	f := cmd.Flags()
 	f.IntVar(&cfg.Records, "records", 1_000_000, "number of records, 1 kB each")
 	f.IntVar(&cfg.Connections, "connections", 64, "connections, one request at a time on each")
-	f.DurationVar(&cfg.Before, "before", 10*time.Second, "measured time before the nodes begin")
+	f.DurationVar(&cfg.Before, "before", time.Minute, "measured time before the nodes begin")
 	return cmd
 }
