@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -12,9 +13,6 @@ import (
 	"lockstep/cmd/lockstep/complete"
 )
 
-// localPlaceholders stand for paths and commands of this machine, which may have any bytes.
-var localPlaceholders = []string{"FILE", "FOLDER", "DIR", "SOURCE", "COMMAND", "ARGUMENT"}
-
 // refuseOtherEncodings makes the commands that talk to a cluster refuse text that isn't UTF-8.
 // JSON would replace its letters, so that two users or tenants could get the same name.
 func refuseOtherEncodings(c *cobra.Command) {
@@ -22,54 +20,54 @@ func refuseOtherEncodings(c *cobra.Command) {
 		refuseOtherEncodings(sub)
 	}
 	run := c.RunE
-	if run == nil || cli.ConnectionOf(c) == nil {
+	// import compares its text with the bytes of a file. The names that it sends must be those of a schema.
+	if run == nil || cli.ConnectionOf(c) == nil || c.Name() == "import" {
 		return
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkFlagsAreText(cmd); err != nil {
-			return err
-		}
-		if err := cli.CheckText(sentArguments(cmd, args)); err != nil {
+		if err := checkEncoding(cmd, args); err != nil {
 			return err
 		}
 		return run(cmd, args)
 	}
 }
 
-// checkFlagsAreText names no value in its error, because a flag may have a secret.
-func checkFlagsAreText(cmd *cobra.Command) (err error) {
+// checkEncoding names no value in its error, because that may be a secret.
+func checkEncoding(cmd *cobra.Command, args []string) (err error) {
+	for i, arg := range args {
+		if !utf8.ValidString(arg) && isArgumentSent(cmd, i) {
+			return cli.NotText(fmt.Sprintf("argument %d of %s", i+1, cmd.CommandPath()))
+		}
+	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if err == nil && isSentAsText(cmd, f) && !utf8.ValidString(f.Value.String()) {
+		if !utf8.ValidString(f.Value.String()) && isFlagSent(cmd, f) {
 			err = cli.NotText("--" + f.Name)
 		}
 	})
 	return err
 }
 
-func isSentAsText(cmd *cobra.Command, f *pflag.Flag) bool {
+func isArgumentSent(cmd *cobra.Command, i int) bool {
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 && i >= dash && definesTask(cmd) {
+		return true
+	}
+	return !slices.ContainsFunc(complete.PlaceholdersAt(cmd, i), isLocal)
+}
+
+func isFlagSent(cmd *cobra.Command, f *pflag.Flag) bool {
 	placeholder, _ := pflag.UnquoteUsage(f)
 	switch {
 	case placeholder == "COMMAND":
 		return definesTask(cmd)
-	case f.Name == "to": // PostgreSQL gets a mirror's password as it is
+	case placeholder == "URL" && f.Name == "to": // PostgreSQL gets a mirror's password as it is
 		return false
 	}
-	return !slices.Contains(localPlaceholders, placeholder)
+	return !isLocal(placeholder)
 }
 
-// sentArguments leaves out the arguments that stay on this machine.
-func sentArguments(cmd *cobra.Command, args []string) (sent []string) {
-	dash := cmd.ArgsLenAtDash()
-	for i, arg := range args {
-		isLocal := slices.ContainsFunc(complete.PlaceholdersAt(cmd, i), func(word string) bool {
-			return slices.Contains(localPlaceholders, word)
-		})
-		isForNode := definesTask(cmd) && dash >= 0 && i >= dash
-		if isForNode || !isLocal {
-			sent = append(sent, arg)
-		}
-	}
-	return sent
+// isLocal reports whether a placeholder stands for a path or a command of this machine, which may have any bytes.
+func isLocal(placeholder string) bool {
+	return slices.Contains([]string{"FILE", "FOLDER", "DIR", "SOURCE", "COMMAND", "ARGUMENT"}, placeholder)
 }
 
 // definesTask reports whether a command's COMMAND and ARGUMENT are for a node to run.

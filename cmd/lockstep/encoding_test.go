@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -51,7 +52,7 @@ func TestTextInLatin1IsRefusedBeforeAnyRequest(t *testing.T) {
 	}
 }
 
-func TestAPathMayBeInLatin1(t *testing.T) {
+func TestWhatStaysLocalMayBeInLatin1(t *testing.T) {
 	path := filepath.Join(t.TempDir(), latin1)
 	if err := os.WriteFile(path, []byte(`{"group": "g"}`), 0o600); err != nil {
 		t.Skipf("this file system takes only UTF-8: %v", err)
@@ -65,6 +66,7 @@ func TestAPathMayBeInLatin1(t *testing.T) {
 		{"tx", "g", "--file", path},
 		{"task", "apply", "t", path},
 		{"file", "put", "g", "notes", path},
+		{"import", "g", "t", path, "--null", "\xff"},
 	} {
 		var said bytes.Buffer
 		execute(slices.Insert(args, 2, "--server="+s.URL), strings.NewReader(""), io.Discard, &said)
@@ -79,8 +81,28 @@ func TestAPathMayBeInLatin1(t *testing.T) {
 	}
 }
 
-// A flag's type could hide the bytes from the check, such as by quoting them.
-func TestEachFlagThatIsSentIsCheckedForItsEncoding(t *testing.T) {
+func TestTheErrorForLatin1ShowsNoSecret(t *testing.T) {
+	s := startServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) })
+	for want, args := range map[string][]string{
+		"--env is not": {"--env", "PASSWORD=" + latin1, "--", "/bin/echo"},
+		"argument 3 of lockstep task apply is not": {"--", "/bin/echo", "--password=" + latin1},
+	} {
+		var said bytes.Buffer
+		execute(append([]string{"task", "apply", "t", "--group", "g", "--server=" + s.URL}, args...), strings.NewReader(""), io.Discard, &said)
+		if !strings.Contains(said.String(), want) || strings.Contains(said.String(), "ller") {
+			t.Errorf("%q: said %s", args, &said)
+		}
+	}
+}
+
+// A new flag is checked unless it is listed here. This also finds a type of flag that hides its bytes from the check.
+func TestOnlyLocalFlagsMayHaveAnyEncoding(t *testing.T) {
+	isExempt := func(c *cobra.Command, f *pflag.Flag) bool {
+		placeholder, _ := pflag.UnquoteUsage(f)
+		return placeholder == "FILE" || placeholder == "FOLDER" || slices.Contains([]string{
+			"lockstep cluster restart --exec", "lockstep mirror run --to", "lockstep mirror verify --to",
+		}, c.CommandPath()+" --"+f.Name)
+	}
 	checked := 0
 	var visit func(*cobra.Command)
 	visit = func(c *cobra.Command) {
@@ -91,15 +113,13 @@ func TestEachFlagThatIsSentIsCheckedForItsEncoding(t *testing.T) {
 			return
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			alone := &cobra.Command{}
-			alone.Flags().AddFlag(f)
-			if !isSentAsText(alone, f) || alone.Flags().Set(f.Name, "a="+latin1) != nil {
+			if f.Value.Set("a="+latin1) != nil {
 				return
 			}
 			checked++
-			err := checkFlagsAreText(alone)
-			if err == nil || !strings.HasPrefix(err.Error(), "--"+f.Name+" is not UTF-8") {
-				t.Errorf("%s --%s: got %v", c.CommandPath(), f.Name, err)
+			isRefused := !utf8.ValidString(f.Value.String()) && isFlagSent(c, f)
+			if isRefused == isExempt(c, f) {
+				t.Errorf("%s --%s: refused is %v", c.CommandPath(), f.Name, isRefused)
 			}
 		})
 	}
