@@ -79,7 +79,7 @@ type Config struct {
 	// OwnClocks gives each node a time of day of its own.
 	OwnClocks bool
 
-	// FastTicks lets a group be erased within seconds.
+	// FastTicks lets a group be erased without a wait of hours.
 	FastTicks FastTicks
 
 	// Copies is the number of copies of the group, on the first nodes; 0: one on every node.

@@ -127,7 +127,7 @@ func (c *Cluster) search(n *Node, values []string) (map[string][]string, error) 
 }
 
 // hasSecret looks for either end of a secret. A few of its letters may equal earlier bytes by chance,
-// and compression then replaces those. It may also span two blocks.
+// and compression then replaces those. A secret may also span two blocks.
 func hasSecret(content []byte, secret string) bool {
 	const endLetters = 10 // too many to occur by chance
 	n := min(endLetters, len(secret))

@@ -24,7 +24,7 @@ const (
 	// eraseTime limits an erasure, and eraseLookEvery keeps the requests for its status from disturbing the figures.
 	eraseTime      = 30 * time.Minute
 	eraseLookEvery = 250 * time.Millisecond
-	// eraseQuiet is how long the nodes must write almost nothing after the table is filled.
+	// eraseQuiet is how long the nodes must write almost nothing after the table is filled. A short run waits less.
 	eraseQuiet = 5 * time.Second
 	// feedTime is how long an erasure waits for the change feed without fast ticks.
 	feedTime = time.Hour

@@ -12,7 +12,7 @@ type WriteSyncer interface {
 }
 
 // SyncInPieces returns a writer that syncs a file after every few MiB. It doesn't sync the last piece.
-// Otherwise the operating system writes a large file all at once, and the logs on the same disk wait for that.
+// Without it, the operating system writes a large file all at once, and the logs on the same disk wait for that.
 func SyncInPieces(file WriteSyncer) io.Writer { return &pieceWriter{file: file} }
 
 type pieceWriter struct {
