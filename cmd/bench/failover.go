@@ -157,8 +157,8 @@ read and update the others (YCSB's mix A). Measure the time in which the nodes r
 copies and clean their logs, and the throughput during that time. The deleted record must
 then be in no node's files.
 
-An erasure first waits for the change feed and for ids. bench shortens that wait to little
-more than --before, and measures the usual throughput during it.`,
+An erasure first waits for the change feed and for ids. bench shortens that wait to about
+15 seconds more than --before, and measures the usual throughput during it.`,
 		Example: `  bench erase
   bench erase --records 100000 --connections 16 -o json`,
 		Args: cobra.NoArgs,

@@ -20,8 +20,7 @@ func refuseOtherEncodings(c *cobra.Command) {
 		refuseOtherEncodings(sub)
 	}
 	run := c.RunE
-	// import compares its text with the bytes of a file. The names that it sends must be those of a schema.
-	if run == nil || cli.ConnectionOf(c) == nil || c.Name() == "import" {
+	if run == nil || cli.ConnectionOf(c) == nil {
 		return
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -34,13 +33,17 @@ func refuseOtherEncodings(c *cobra.Command) {
 
 // checkEncoding names no value in its error, because that may be a secret.
 func checkEncoding(cmd *cobra.Command, args []string) (err error) {
+	// import compares its text with the bytes of a file. The names that it sends must be those of a schema.
+	if cmd.CommandPath() == "lockstep import" {
+		return nil
+	}
 	for i, arg := range args {
 		if !utf8.ValidString(arg) && isArgumentSent(cmd, i) {
 			return cli.NotText(fmt.Sprintf("argument %d of %s", i+1, cmd.CommandPath()))
 		}
 	}
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if !utf8.ValidString(f.Value.String()) && isFlagSent(cmd, f) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && !utf8.ValidString(f.Value.String()) && isFlagSent(cmd, f) {
 			err = cli.NotText("--" + f.Name)
 		}
 	})

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -99,7 +98,8 @@ func TestTheErrorForLatin1ShowsNoSecret(t *testing.T) {
 func TestOnlyLocalFlagsMayHaveAnyEncoding(t *testing.T) {
 	isExempt := func(c *cobra.Command, f *pflag.Flag) bool {
 		placeholder, _ := pflag.UnquoteUsage(f)
-		return placeholder == "FILE" || placeholder == "FOLDER" || slices.Contains([]string{
+		isPath := placeholder == "FILE" || placeholder == "FOLDER"
+		return isPath || c.CommandPath() == "lockstep import" || slices.Contains([]string{
 			"lockstep cluster restart --exec", "lockstep mirror run --to", "lockstep mirror verify --to",
 		}, c.CommandPath()+" --"+f.Name)
 	}
@@ -113,13 +113,13 @@ func TestOnlyLocalFlagsMayHaveAnyEncoding(t *testing.T) {
 			return
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			if f.Value.Set("a="+latin1) != nil {
+			if c.Flags().Set(f.Name, "a="+latin1) != nil {
 				return
 			}
+			defer func() { f.Changed = false }()
 			checked++
-			isRefused := !utf8.ValidString(f.Value.String()) && isFlagSent(c, f)
-			if isRefused == isExempt(c, f) {
-				t.Errorf("%s --%s: refused is %v", c.CommandPath(), f.Name, isRefused)
+			if err := checkEncoding(c, nil); (err == nil) != isExempt(c, f) {
+				t.Errorf("%s --%s: got %v", c.CommandPath(), f.Name, err)
 			}
 		})
 	}
