@@ -1,10 +1,11 @@
 # make dev starts a local cluster. Every change must pass make test and make test-slow.
 
-# These tools are pinned, run from their modules, and installed only in bin/.
-STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
-GOTESTSUM := gotest.tools/gotestsum@v1.13.0
-CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
+# These tools are pinned, and installed once for each version of Go. go run would ask the module proxy at every start.
+TOOLS := bin/tools/$(firstword $(shell go env GOVERSION))
+STATICCHECK := $(TOOLS)/honnef.co/go/tools/cmd/staticcheck@v0.8.2
+GOVULNCHECK := $(TOOLS)/golang.org/x/vuln/cmd/govulncheck@v1.11.0
+GOTESTSUM := $(TOOLS)/gotest.tools/gotestsum@v1.13.0
+CYCLONEDX := $(TOOLS)/github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
 # The examples stay next to their data, and ./... skips testdata.
 EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
@@ -21,21 +22,25 @@ BUILD = version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/ro
 build:
 	$(BUILD) ./cmd/...
 
+$(TOOLS)/%:
+	GOBIN='$(CURDIR)/$@.new' go install $*
+	@mv '$@.new'/* '$@' && rmdir '$@.new'
+
 # go test hides skipped tests. This lists them at the end, with their reasons.
-GO_TEST := go run $(GOTESTSUM) --format pkgname --format-icons text --format-hide-empty-pkg --
+GO_TEST := $(GOTESTSUM) --format pkgname --format-icons text --format-hide-empty-pkg --
 
 # make test takes under five minutes on two cores, once the code is compiled. It leaves the tests whose
 # names start with TestSlow to make test-slow. The timeouts are per package and only catch hangs.
 # Tests of clusters mostly wait, so several run at once even on two cores. The longest packages start
 # first, or they would run alone at the end.
 LONGEST := ./router/node ./cmd/lockstep
-test:
+test: $(GOTESTSUM)
 	$(GO_TEST) -p 4 -parallel 4 -timeout 30m -skip '^TestSlow' $(LONGEST) ./... $(EXAMPLES)
 
 SLOW = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestSlow' ./bench ./cmd ./engine ./policy ./router ./testdata ./txlog)))
 # router/node runs alone. Its nodes share one process, which gets so little time beside the many processes of
 # other tests that they keep electing leaders. Of the rest, the longest start first.
-test-slow:
+test-slow: $(GOTESTSUM)
 	$(GO_TEST) -parallel 5 -timeout 45m -run '^TestSlow' ./router/node
 	$(GO_TEST) -p 2 -parallel 4 -timeout 45m -run '^TestSlow' ./cmd/lockstep ./bench/trial ./bench/speed $(filter-out ./router/node/,$(SLOW))
 
@@ -52,7 +57,7 @@ clients: build client-packages
 .PHONY: check-python check-other-clients
 check-python:
 	router/client/python/check lint test
-check-other-clients:
+check-other-clients: $(GOTESTSUM)
 	npm --prefix router/client/typescript run lint
 	npm --prefix router/client/typescript test
 	$(GO_TEST) -count=1 -tags clients -timeout 15m ./router/client/conformance
@@ -202,15 +207,21 @@ upgrade-releases: releases
 	for base in $(RELEASES); do $(MAKE) --no-print-directory upgrade BASE=$$base || exit 1; done
 
 # Run the commands of each release against a cluster of this version. Takes minutes.
-released-commands: releases
+released-commands: releases $(GOTESTSUM)
 	$(GO_TEST) -count=1 -tags releases -parallel 4 -timeout 30m -run ReleasedCommands ./cmd/lockstep -releases '$(RELEASES)'
 
 # $(call checkout,COMMIT) puts a commit's source into the temporary folder $old.
-checkout = git cat-file -e '$(1)^{commit}' 2>/dev/null || { echo "this clone lacks the commit $(1): fetch the whole history (git fetch --unshallow)"; exit 1; }; \
+checkout = git cat-file -e "$(1)^{commit}" 2>/dev/null || { echo "this clone lacks the commit $(1): fetch the whole history (git fetch --unshallow)"; exit 1; }; \
 	old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git archive $(1) | tar -x -C "$$old"
 
 bin/earlier/%:
 	@$(call checkout,$*) && go -C "$$old" build -o "$(CURDIR)/$@" ./cmd/lockstep
+
+# Fetch the modules of this version and of the releases, and the tools. The checks then need no module proxy.
+.PHONY: downloads
+downloads: $(GOTESTSUM) $(STATICCHECK) $(GOVULNCHECK)
+	go mod download
+	@for release in $(RELEASES); do ($(call checkout,$$release) && go -C "$$old" mod download) || exit 1; done
 
 # Check that all exported Go names of the last release still work.
 api:
@@ -233,22 +244,21 @@ witnesses:
 crashes:
 	go test ./txlog -count=1 -run TestSlowPowerLost -v -timeout 2h -crash.points 200
 
-lint:
+lint: $(STATICCHECK)
 	@unformatted="$$(gofmt -l . | grep -v node_modules/)"; if [ -n "$$unformatted" ]; then echo "run make fmt, for these are not formatted:"; echo "$$unformatted"; exit 1; fi
 	go vet -tags api,clients,numeric,platforms,releases ./... $(EXAMPLES)
-	go run $(STATICCHECK) -tags api,clients,numeric,platforms,releases ./... $(EXAMPLES)
+	$(STATICCHECK) -tags api,clients,numeric,platforms,releases ./... $(EXAMPLES)
 	@$(MAKE) --no-print-directory vulnerabilities
 
 # Check called code for known vulnerabilities.
-vulnerabilities:
-	@GOBIN="$(CURDIR)/bin" go install $(GOVULNCHECK)
-	@said="$$(bin/govulncheck ./cmd/... 2>&1)"; code=$$?; echo "$$said"; \
+vulnerabilities: $(GOVULNCHECK)
+	@said="$$($(GOVULNCHECK) ./cmd/... 2>&1)"; code=$$?; echo "$$said"; \
 	case "$$said" in *"fetching vulnerabilities"*) echo "SKIPPED: known vulnerabilities, for their database can't be reached" ;; *) exit $$code ;; esac
 
 # Write a CycloneDX bill of materials, with each module's version, hash and licence.
-sbom:
+sbom: $(CYCLONEDX)
 	mkdir -p dist
-	go run $(CYCLONEDX) app -json -licenses -noserial -std -main cmd/lockstep -output dist/lockstep.cdx.json .
+	$(CYCLONEDX) app -json -licenses -noserial -std -main cmd/lockstep -output dist/lockstep.cdx.json .
 
 # Build archives and packages. Takes minutes. See cmd/packaging/dist for PLATFORMS and VERSION.
 dist:
