@@ -89,7 +89,7 @@ func (c *Client) TransactAcross(ctx context.Context, coordinator string, t Acros
 	// An earlier node takes strings, as it always has. The id is valid for both documents.
 	slog.WarnContext(ctx, lostTypes, "id", doc.ID)
 	doc.TextTypes = nil
-	raw, _ = marshal(doc)
+	raw, _ = marshal(doc) // it was just written with more members
 	o, err = c.Transact(ctx, coordinator, raw, "")
 	if p, ok := errors.AsType[*Problem](err); err != nil && refusal.Outcome == Unknown && !(ok && p.Recorded()) {
 		return nil, errors.Join(refusal, err) // the first attempts may still take effect

@@ -231,7 +231,7 @@ func (a *Attempt) fail(err error) {
 }
 
 func (a *Attempt) step(list []json.RawMessage, name string, members map[string]any) []json.RawMessage {
-	doc, err := json.Marshal(map[string]any{name: members})
+	doc, err := marshal(map[string]any{name: members})
 	if err != nil {
 		a.fail(fmt.Errorf("client: writing a step: %w", err))
 		return list

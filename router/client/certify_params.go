@@ -177,7 +177,7 @@ func (a *Attempt) document() ([]byte, error) {
 	if doc.Steps == nil {
 		doc.Steps = []json.RawMessage{}
 	}
-	text, err := json.Marshal(doc)
+	text, err := marshal(doc)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the transaction: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -200,6 +201,7 @@ func (c *Consumer) Ack(ctx context.Context, receipts ...string) error {
 
 // Retry gives messages back, to be delivered again after a time. Dead letters keep the reason.
 func (c *Consumer) Retry(ctx context.Context, after time.Duration, reason string, receipts ...string) error {
+	reason = strings.ToValidUTF8(reason, "\ufffd") // only people read it, so it is no ground to refuse
 	return c.settle(ctx, "retry", receiptRequest{Receipts: receipts, After: after, Reason: reason})
 }
 
@@ -237,7 +239,7 @@ func (c *Consumer) action(name string) *call {
 }
 
 func (c *Consumer) send(ctx context.Context, r *call, body, into any) (_ stdjson.RawMessage, err error) {
-	if r.body, err = json.Marshal(body, textDurations); err != nil {
+	if r.body, err = marshalWith(body, textDurations); err != nil {
 		return nil, fmt.Errorf("client: writing the request: %w", err)
 	}
 	r.contentType = typeJSON

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -76,7 +75,7 @@ func lacksProgram(err error) bool { return HasCode(err, "unknown_file") }
 // definition of a TaskVersion.
 func (c *Client) DeployStored(ctx context.Context, name string, definition TaskDefinition, o TaskOptions) (*Deployment, error) {
 	ctx = c.withCaller(ctx)
-	doc, err := json.Marshal(definition)
+	doc, err := marshal(definition)
 	if err != nil {
 		return nil, fmt.Errorf("client: the definition: %w", err)
 	}

@@ -4,15 +4,43 @@ import (
 	stdjson "encoding/json"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
+	"errors"
+	"fmt"
 	"time"
 )
 
-// marshal writes JSON that has values of the program. It is like encoding/json, but every time keeps its instant.
-func marshal(v any) ([]byte, error) { return json.Marshal(v, valueOptions) }
+// marshal writes the JSON of a request. It is like encoding/json, but every time keeps its instant,
+// and text must be UTF-8.
+func marshal(v any) ([]byte, error) { return marshalWith(v, valueOptions) }
 
-// marshalIdentity refuses text that isn't UTF-8. marshal replaces such bytes, which could give two users or tenants one name.
-func marshalIdentity(v any) ([]byte, error) {
-	return json.Marshal(v, valueOptions, jsontext.AllowInvalidUTF8(false))
+// marshalWith refuses text that isn't UTF-8. encoding/json replaces such bytes, which could give two
+// keys, users or tenants one name.
+func marshalWith(v any, options json.Options) ([]byte, error) {
+	strict := jsontext.AllowInvalidUTF8(false)
+	text, err := json.Marshal(v, options, strict)
+	if err == nil {
+		return text, nil
+	}
+	if _, otherMistake := json.Marshal(v, options); otherMistake != nil {
+		return nil, otherMistake
+	}
+	// The errors of encoding/json have no place.
+	_, withPlace := json.Marshal(v, options, strict, stdjson.ReportErrorsWithLegacySemantics(false))
+	what := "the text"
+	if place := placeOf(withPlace); place != "" {
+		what = fmt.Sprintf("the text at %q", place)
+	}
+	return nil, fmt.Errorf("%s is not UTF-8: convert it, or encode bytes as hex or base64", what)
+}
+
+func placeOf(err error) jsontext.Pointer {
+	if semantic, ok := errors.AsType[*json.SemanticError](err); ok {
+		return semantic.JSONPointer
+	}
+	if syntactic, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return syntactic.JSONPointer
+	}
+	return ""
 }
 
 var valueOptions = json.JoinOptions(

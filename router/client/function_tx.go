@@ -92,7 +92,7 @@ func (tx *Tx) Execute(ctx context.Context, statements ...Statement) ([]Statement
 		if err != nil {
 			return nil, err
 		}
-		if added[i], err = json.Marshal(doc); err != nil {
+		if added[i], err = marshal(doc); err != nil {
 			return nil, fmt.Errorf("client: writing the statement's parameters: %w", err)
 		}
 	}
@@ -202,7 +202,11 @@ type evaluated struct {
 func (tx *Tx) evaluate(ctx context.Context, added []json.RawMessage) ([]StatementResult, error) {
 	first, all := len(tx.statements), slices.Concat(tx.statements, added)
 	var got evaluated
-	r := tx.newCall("evaluate", functionRequest{Ticket: tx.ticket, Statements: all})
+	r, err := tx.newCall("evaluate", functionRequest{Ticket: tx.ticket, Statements: all})
+	if err != nil {
+		tx.broken = err
+		return nil, err
+	}
 	r.read = func(a *answer) error {
 		got = evaluated{}
 		if err := a.decode(&got); err != nil || got.Outcome != nil {
@@ -308,7 +312,10 @@ func (tx *Tx) commit(ctx context.Context) (*Outcome, error) {
 }
 
 func (tx *Tx) send(ctx context.Context, doc functionRequest) (*Outcome, error) {
-	r := tx.newCall("execute", doc)
+	r, err := tx.newCall("execute", doc)
+	if err != nil {
+		return nil, err
+	}
 	r.write = true
 	o, a, err := tx.client.doOutcome(tx.asCaller(ctx), r)
 	if err != nil {
@@ -318,10 +325,13 @@ func (tx *Tx) send(ctx context.Context, doc functionRequest) (*Outcome, error) {
 	return o, nil
 }
 
-func (tx *Tx) newCall(route string, doc functionRequest) *call {
+func (tx *Tx) newCall(route string, doc functionRequest) (*call, error) {
 	doc.ID = tx.id
-	body, _ := json.Marshal(doc) // it has only text and valid JSON
-	return &call{method: http.MethodPost, path: groupPath(tx.group, route), body: body, contentType: typeJSON, sql: true, group: tx.group, id: tx.id}
+	body, err := marshal(doc)
+	if err != nil {
+		return nil, fmt.Errorf("client: writing the transaction: %w", err)
+	}
+	return &call{method: http.MethodPost, path: groupPath(tx.group, route), body: body, contentType: typeJSON, sql: true, group: tx.group, id: tx.id}, nil
 }
 
 func (tx *Tx) asCaller(ctx context.Context) context.Context {

@@ -43,7 +43,7 @@ func TestASessionRefusesAUserOrClaimThatIsNotUTF8(t *testing.T) {
 		{Name: "ann", Claims: map[string]string{"tenant": "M\xfcller"}},
 	} {
 		_, err := c.Session(t.Context(), client.SessionOptions{Role: "member", User: &user})
-		if err == nil || !strings.Contains(err.Error(), "user and claims: invalid UTF-8") {
+		if err == nil || !strings.Contains(err.Error(), "is not UTF-8") {
 			t.Errorf("%q: got %v", user.Name, err)
 		}
 	}

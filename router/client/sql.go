@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -146,7 +148,7 @@ func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := json.Marshal(doc)
+	body, err := marshal(doc)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the statement's parameters: %w", err)
 	}
@@ -162,10 +164,16 @@ func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 // sqlParam writes every float with a fraction, because 7 / 2 and 7 / 2.0 differ in SQL.
 type sqlParam struct{ value any }
 
-func (p sqlParam) MarshalJSON() ([]byte, error) {
+func (p sqlParam) MarshalJSONTo(out *jsontext.Encoder) error {
+	if !reflect.Indirect(reflect.ValueOf(p.value)).CanFloat() {
+		return jsonv2.MarshalEncode(out, p.value)
+	}
 	text, err := marshal(p.value)
-	if reflect.Indirect(reflect.ValueOf(p.value)).CanFloat() && !bytes.ContainsAny(text, `.e"`) {
+	if err != nil {
+		return err
+	}
+	if !bytes.ContainsAny(text, `.e"`) {
 		text = append(text, ".0"...)
 	}
-	return text, err
+	return out.WriteValue(text)
 }

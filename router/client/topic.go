@@ -77,7 +77,7 @@ type Appended struct {
 func (t *Topic) Append(ctx context.Context, messages ...NewMessage) (Appended, error) {
 	var lines []byte
 	for i := range messages {
-		line, err := json.Marshal(&messages[i], textDurations)
+		line, err := marshalWith(&messages[i], textDurations)
 		if err != nil {
 			return Appended{}, fmt.Errorf("client: writing message %d: %w", i, err)
 		}

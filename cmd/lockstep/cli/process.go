@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"os/user"
 	"runtime"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -93,11 +94,11 @@ func StartGuard() (*tasks.Guard, error) {
 func WhoAmI() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {
-		name = u.Username
+		name = strings.ToValidUTF8(u.Username, "?")
 	}
 	host, err := os.Hostname()
 	if err != nil {
 		return name
 	}
-	return name + "@" + host
+	return name + "@" + strings.ToValidUTF8(host, "?")
 }

@@ -246,7 +246,9 @@ func (f *deployFlags) setCommand(d client.TaskDefinition, file *programFile) err
 	if f.args != nil {
 		run = listOf(f.args)
 	}
-	d["run"] = append([]any{cmp.Or(path, filepath.Base(file.Name()))}, run...)
+	// A node stores a single file under this name. Converting it replaces each byte that isn't UTF-8.
+	fileName := string([]rune(filepath.Base(file.Name())))
+	d["run"] = append([]any{cmp.Or(path, fileName)}, run...)
 	program := map[string]any{"sha256": file.program.SHA256}
 	if isArchive {
 		program["archive"] = file.program.Archive

@@ -99,6 +99,17 @@ func TestThePathToRunStaysOnlyWhileItMeansTheSame(t *testing.T) {
 	}
 }
 
+func TestAProgramFileMayHaveANameInLatin1(t *testing.T) {
+	inFolderWith(t, map[string]string{})
+	if err := os.Rename("mailer-2", "gr\xfc\xdfe"); err != nil {
+		t.Skipf("this file system takes only names in UTF-8: %v", err)
+	}
+	const task = `{"task":"mailer","group":"shop","run":["bin/start","-v"]}`
+	if _, output, stored := deployTo(t, task, passed, "deploy", "mailer", "gr\xfc\xdfe"); flatten(stored)["run"] != "'gr\ufffd\ufffde' -v" {
+		t.Errorf("stored %v: %s", stored, output)
+	}
+}
+
 func TestAnUpgradeKeepsWhatIsLeftOutAndShowsWhatChanges(t *testing.T) {
 	inFolderWith(t, map[string]string{"all.yaml": "run: [mailer, -q]\nrole: mailer\n"})
 	before, _, _ := definitionIn([]byte(formerMailer))
