@@ -13,6 +13,7 @@ import { duration } from "./time.js";
 import { type Token, Tokens } from "./tokens.js";
 import type { TlsOptions, Transport } from "./transport.js";
 import { FetchTransport } from "./transport-fetch.js";
+import { checkText } from "./utf8.js";
 import { Wire } from "./wire.js";
 
 /** Only servers is required. All times are milliseconds. */
@@ -206,6 +207,7 @@ export class Client {
     if (!/^\/[^?#\s]*$/.test(path)) throw new TypeError(`${path} is not a path: begin with / and use the option query`);
     const { query, body } = options;
     if (method === "GET" && body !== undefined) throw new TypeError("a GET request has no body");
+    if (typeof body === "string") checkText(body, "the body");
     const text = body === undefined || typeof body === "string" ? body : stringify(body);
     const write = method !== "GET";
     return this.#channels.begin(options).fetch({ method, path, query, body: text, write, long: write }, options, true);

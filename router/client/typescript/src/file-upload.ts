@@ -7,6 +7,7 @@ import { type CallOptions, check, newId, type WriteOptions, writeNames } from ".
 import { Sha256 } from "./sha256.js";
 import { duration, now, until } from "./time.js";
 import { chunks } from "./transport-fetch.js";
+import { utf8Of } from "./utf8.js";
 
 /** Nodes store pieces of this size, so every part but the last is a multiple of it, if the caller's limit allows. */
 const leastPart = 256 << 10;
@@ -238,7 +239,7 @@ class Parts {
 }
 
 function bytesOf(content: FileContent): Uint8Array | undefined {
-  if (typeof content === "string") return new TextEncoder().encode(content);
+  if (typeof content === "string") return utf8Of(content, "the content");
   if (ArrayBuffer.isView(content)) return new Uint8Array(content.buffer, content.byteOffset, content.byteLength);
   return content instanceof ArrayBuffer ? new Uint8Array(content) : undefined;
 }

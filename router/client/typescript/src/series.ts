@@ -1,7 +1,6 @@
-const maxCount = 256;
+import { utf8Of } from "./utf8.js";
 
-/** With the flag u, this matches only a surrogate without its partner. */
-const loneSurrogate = /\p{Surrogate}/u;
+const maxCount = 256;
 
 /**
  * Returns the group that has a key's data, such as a tenant's: `groupFor("shop", 16, tenant)` is one of shop-00 to shop-15.
@@ -14,8 +13,7 @@ export function groupFor(series: string, count: number, key: string): string {
     throw new RangeError(`a series has 1 to ${maxCount} groups, not ${JSON.stringify(count)}`);
   }
   if (typeof key !== "string") throw new TypeError(`the key must be text, not ${typeof key}: convert it with String()`);
-  if (loneSurrogate.test(key)) throw new TypeError("the key has half of a surrogate pair, so it has no UTF-8");
-  const number = crc32(new TextEncoder().encode(key)) % count;
+  const number = crc32(utf8Of(key, "the key")) % count;
   return `${series}-${String(number).padStart(2, "0")}`;
 }
 

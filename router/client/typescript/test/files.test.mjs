@@ -88,6 +88,20 @@ test("a source that fails or hangs never finishes the upload", async (t) => {
   assert.ok(seen.length > 0 && !seen.some(isLast));
 });
 
+test("text that is cut inside a character is refused, not stored with another one", async (t) => {
+  const seen = [];
+  const server = await mock(t, (request, response) => {
+    seen.push(request);
+    accept(request, response);
+  });
+  const client = new Client({ servers: [server] });
+  t.after(() => client.close());
+  const cut = "ok 😀".slice(0, -1);
+  await assert.rejects(client.group("g").files.put("a", cut), /the content has half of a surrogate pair/);
+  await assert.rejects(client.request("PUT", "/v1/roles/a", { body: cut }), /the body has half of a surrogate pair/);
+  assert.deepEqual(seen, []);
+});
+
 test("get continues after broken and silent connections", async (t) => {
   const resumed = (request, response) => {
     assert.equal(request.headers["if-match"], `"${stored.sha256}"`);
