@@ -38,6 +38,8 @@ func dialectExamples() []dialectExample {
 			`1:1,"YWJjZA==","a\tb\r\nc\u00001" 4:2,"AP9c",null 5:3,null,"end\r"`, ""},
 		{"MySQL with quotes", enclosed, "1,\"\\\"a,\\\\\"\n2,\\N\n", `1:1,"\"a,\\" 2:2,null`, ""},
 		{"MySQL client", Options{Escapes: "mysql", Null: []string{"NULL"}}, "id\tname\n1\tNULL\n2\t\"a\\tb\n", `2:1,null 3:2,"\"a\tb"`, ""},
+		{"a null with an umlaut", Options{Null: []string{"ungültig"}}, "id,name\n1,ung\xfcltig\n", "2:1,null", "…windows-1252…"},
+		{"a null from a terminal in Latin-1", Options{Null: []string{"ung\xfcltig"}}, "id,name\n1,ung\xfcltig\n", "!--null…can match no cell…", ""},
 		{"pandas", Options{}, ",id,duration\n7,1,-1 days +23:00:00\n3,2,\n", `2:"7",1,"-3600s" 3:"3",2,null`, "…left out; --map column1=COLUMN…"},
 		{"R write.csv", Options{}, "\"\",\"id\",\"name\"\n\"1\",1e+05,NA\n\"2\",NA,\"NA\"\n", `2:"1",100000,null 3:"2",null,"NA"`, "NA…--null ''…left out…"},
 		{"R write.table", Options{}, "\"name\" \"double\"\n\"1\" \"a \\\"b\\\" c\" 1.234\n\"2\" NA NA\n\"3\" \"C:\\new\" 1\n",

@@ -185,6 +185,11 @@ func (r *Reader) decode() error {
 		}
 	}
 	if r.encoding = name; name != "utf-8" {
+		for _, marker := range r.options.Null {
+			if !utf8.ValidString(marker) {
+				return fmt.Errorf("--null %q can match no cell, because the input is converted from %s to UTF-8 first: use UTF-8 in the terminal or the script", marker, name)
+			}
+		}
 		e, err := htmlindex.Get(name)
 		if err != nil {
 			return err
