@@ -217,10 +217,11 @@ checkout = git cat-file -e "$(1)^{commit}" 2>/dev/null || { echo "this clone lac
 bin/earlier/%:
 	@$(call checkout,$*) && go -C "$$old" build -o "$(CURDIR)/$@" ./cmd/lockstep
 
-# Fetch the modules of this version and of the releases, and the tools. The checks then need no module proxy.
+# Fetch the tools, and the modules of this version, its tests and the releases. The checks then need no module proxy.
 .PHONY: downloads
 downloads: $(GOTESTSUM) $(STATICCHECK) $(GOVULNCHECK)
 	go mod download
+	go -C router/client/conformance/testdata/generators/oapi-codegen mod download
 	@for release in $(RELEASES); do ($(call checkout,$$release) && go -C "$$old" mod download) || exit 1; done
 
 # Check that all exported Go names of the last release still work.

@@ -49,6 +49,10 @@ func TestAGoProgramOutsideTheRepository(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(goManualBlock(t, "go")), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	// With the known checksums, go mod tidy needs no network.
+	if err := os.WriteFile(filepath.Join(dir, "go.sum"), []byte(textOfFile(t, repository(t, "go.sum"))), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	shell := func(commands string, env ...string) (stdout, stderr string, err error) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", commands)
 		var complaints bytes.Buffer
