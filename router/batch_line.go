@@ -61,7 +61,7 @@ func (lp *lineParser) parse(line []byte, l *lineOptions) *api.Problem {
 	for d.PeekKind() == '"' {
 		name, err := d.ReadValue()
 		if err != nil {
-			return malformedJSON(err, reflect.TypeOf(l))
+			return malformedJSON(line, err, reflect.TypeOf(l))
 		}
 		lp.text, _ = jsontext.AppendUnquote(lp.text[:0], name) // a damaged name is unknown
 		n := slices.IndexFunc(lineMembers, func(member string) bool { return member == string(lp.text) })
@@ -74,7 +74,7 @@ func (lp *lineParser) parse(line []byte, l *lineOptions) *api.Problem {
 		seen |= 1 << n
 		value, err := d.ReadValue()
 		if err != nil {
-			return malformedJSON(err, reflect.TypeOf(l))
+			return malformedJSON(line, err, reflect.TypeOf(l))
 		}
 		end := int(d.InputOffset())
 		if wrong := lp.set(l, lineMembers[n], line[end-len(value):end]); wrong != "" {
@@ -82,7 +82,7 @@ func (lp *lineParser) parse(line []byte, l *lineOptions) *api.Problem {
 		}
 	}
 	if _, err := d.ReadToken(); err != nil {
-		return malformedJSON(err, reflect.TypeOf(l))
+		return malformedJSON(line, err, reflect.TypeOf(l))
 	}
 	if _, err := d.ReadToken(); err != io.EOF {
 		return &api.Problem{Code: "malformed", Detail: "something follows the object: put each on a line of its own (curl -d joins the lines of a file; use --data-binary)"}
@@ -176,9 +176,12 @@ func (lp *lineParser) set(l *lineOptions, name string, value jsontext.Value) (wr
 		}
 		return ""
 	}
+	if value.Kind() != '"' {
+		return "write a string"
+	}
 	var err error
 	if lp.text, err = jsontext.AppendUnquote(lp.text[:0], value); err != nil {
-		return "write a string"
+		return notUTF8
 	}
 	if slices.ContainsFunc(lp.text, func(c byte) bool { return c < ' ' && c != '\t' }) {
 		return "it stands for a header, so it can't have control characters"

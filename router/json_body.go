@@ -16,14 +16,20 @@ import (
 // DecodeJSON reads a request's document, and refuses unknown fields.
 func DecodeJSON(raw []byte, into any) *api.Problem {
 	if err := json.Unmarshal(raw, into, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err, reflect.TypeOf(into))
+		return malformedJSON(raw, err, reflect.TypeOf(into))
 	}
 	return nil
 }
 
+const notUTF8 = "this text is not UTF-8, or has half of a surrogate pair"
+
+func isJSONInAnyEncoding(raw jsontext.Value) bool {
+	return raw.IsValid(jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+}
+
 // malformedJSON describes a JSON error in our own words, because the library's messages aren't
 // stable.
-func malformedJSON(err error, document reflect.Type) *api.Problem {
+func malformedJSON(raw []byte, err error, document reflect.Type) *api.Problem {
 	pointer, detail := "", "this is not JSON"
 	var semantic *json.SemanticError
 	var syntactic *jsontext.SyntacticError
@@ -34,6 +40,8 @@ func malformedJSON(err error, document reflect.Type) *api.Problem {
 		pointer, detail = string(semantic.JSONPointer), "this value has the wrong JSON type"+wantedType(semantic.GoType)
 	case errors.As(err, &syntactic) && errors.Is(err, jsontext.ErrDuplicateName):
 		pointer, detail = string(syntactic.JSONPointer), "the field appears twice"
+	case errors.As(err, &syntactic) && isJSONInAnyEncoding(raw):
+		pointer, detail = string(syntactic.JSONPointer), notUTF8
 	case errors.As(err, &syntactic):
 		pointer = string(syntactic.JSONPointer)
 		detail = "this is not JSON, or something follows it, after " + strconv.FormatInt(syntactic.ByteOffset, 10) + " bytes"

@@ -305,7 +305,7 @@ func SlotOf(name string) string {
 func Parse(raw []byte) (*Definition, error) {
 	var d Definition
 	if err := json.Unmarshal(raw, &d, json.RejectUnknownMembers(true)); err != nil {
-		return nil, &Wrong{Shape: true, Pointer: pointerOf(err), Detail: shapeOf(err)}
+		return nil, &Wrong{Shape: true, Pointer: pointerOf(err), Detail: shapeOf(raw, err)}
 	}
 	if err := d.Valid(); err != nil {
 		return nil, err

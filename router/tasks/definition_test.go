@@ -69,6 +69,15 @@ func TestADefinitionThatIsWrongSaysWhere(t *testing.T) {
 	}
 }
 
+func TestTextInAnotherEncodingIsNamedAsTheCause(t *testing.T) {
+	for _, doc := range []string{"{\"labels\": {\"a\": \"M\xfcller\"}}", `{"labels": {"a": "ok \ud83d"}}`} {
+		_, err := Parse([]byte(doc))
+		if w, ok := err.(*Wrong); !ok || w.Pointer != "/labels/a" || !strings.Contains(w.Detail, "not UTF-8") {
+			t.Errorf("%q: %v", doc, err)
+		}
+	}
+}
+
 func TestTwoDefinitionsThatMeanTheSameAreKeptAlike(t *testing.T) {
 	a, err := Parse([]byte(`{"group": "bank", "labels": {"b": "2", "a": "1"}, "payload": {"y": 1.0, "x": 2}}`))
 	if err != nil {

@@ -20,7 +20,7 @@ func pointerOf(err error) string {
 	return ""
 }
 
-func shapeOf(err error) string {
+func shapeOf(raw jsontext.Value, err error) string {
 	var semantic *json.SemanticError
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
@@ -29,6 +29,8 @@ func shapeOf(err error) string {
 		return "the field appears twice"
 	case errors.As(err, &semantic):
 		return "the value has the wrong JSON type"
+	case raw.IsValid(jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true)):
+		return "this text is not UTF-8, or has half of a surrogate pair"
 	}
 	return "this is not JSON"
 }

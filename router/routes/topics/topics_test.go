@@ -36,6 +36,15 @@ func TestAnUnknownFieldListsTheKnownOnes(t *testing.T) {
 	}
 }
 
+func TestTextInAnotherEncodingIsNamedAsTheCause(t *testing.T) {
+	const want = "/filter: this text is not UTF-8, or has half of a surrogate pair"
+	for _, body := range []string{"{\"filter\": \"M\xfcller\"}", `{"filter": "ok \ud83d"}`} {
+		if p := router.DecodeJSON([]byte(body), new(consumerSpec)); p == nil || p.Detail != want {
+			t.Errorf("%q: got %v, want %s", body, p, want)
+		}
+	}
+}
+
 // These refusals don't look for an earlier attempt, except for that of a closed window.
 func TestARefusedReceiveMayHaveLeasedEarlier(t *testing.T) {
 	for p, want := range map[*api.Problem]bool{
