@@ -77,7 +77,7 @@ func (c *Client) TransactAcross(ctx context.Context, coordinator string, t Acros
 	if t.Hold != 0 {
 		doc.Hold = t.Hold.String()
 	}
-	raw, err := marshal(doc)
+	raw, err := Marshal(doc)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the transaction: %w", err)
 	}
@@ -89,7 +89,7 @@ func (c *Client) TransactAcross(ctx context.Context, coordinator string, t Acros
 	// An earlier node takes strings, as it always has. The id is valid for both documents.
 	slog.WarnContext(ctx, lostTypes, "id", doc.ID)
 	doc.TextTypes = nil
-	raw, _ = marshal(doc) // it was just written with more members
+	raw, _ = Marshal(doc) // it was just written with more members
 	o, err = c.Transact(ctx, coordinator, raw, "")
 	if p, ok := errors.AsType[*Problem](err); err != nil && refusal.Outcome == Unknown && !(ok && p.Recorded()) {
 		return nil, errors.Join(refusal, err) // the first attempts may still take effect

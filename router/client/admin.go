@@ -122,7 +122,7 @@ func (c *Client) Group(ctx context.Context, name string) (json.RawMessage, error
 // CreateGroup creates a group and returns when its copies are in place. If the same group exists
 // already, it returns that.
 func (c *Client) CreateGroup(ctx context.Context, g Group) (json.RawMessage, error) {
-	body, err := marshal(g)
+	body, err := Marshal(g)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the group: %w", err)
 	}
@@ -161,7 +161,7 @@ func (c *Client) Trust(ctx context.Context, group, node string) (json.RawMessage
 // can't execute it. revision is the one that the transaction would have had. The reason is stored
 // with its outcome. It returns the group's document.
 func (c *Client) Skip(ctx context.Context, group string, revision uint64, reason string) (json.RawMessage, error) {
-	body, err := marshal(map[string]any{"revision": revision, "reason": reason})
+	body, err := Marshal(map[string]any{"revision": revision, "reason": reason})
 	if err != nil {
 		return nil, fmt.Errorf("client: writing what is to be skipped: %w", err)
 	}

@@ -213,7 +213,7 @@ func (a *Attempt) Delete(table string, key ...any) {
 // Step adds any step of the language. v is encoded as JSON, for example map[string]any{"require":
 // map[string]any{"expr": "…"}}. Expressions refer to values by the result of Param.
 func (a *Attempt) Step(v any) {
-	doc, err := marshal(v)
+	doc, err := Marshal(v)
 	if err != nil {
 		a.fail(fmt.Errorf("client: writing a step: %w", err))
 		return
@@ -231,7 +231,7 @@ func (a *Attempt) fail(err error) {
 }
 
 func (a *Attempt) step(list []json.RawMessage, name string, members map[string]any) []json.RawMessage {
-	doc, err := marshal(map[string]any{name: members})
+	doc, err := Marshal(map[string]any{name: members})
 	if err != nil {
 		a.fail(fmt.Errorf("client: writing a step: %w", err))
 		return list

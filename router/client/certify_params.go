@@ -63,7 +63,7 @@ func paramOf(v any) (kind string, plain any, err error) {
 		}
 		return kind, text, nil
 	}
-	doc, err := marshal(v)
+	doc, err := Marshal(v)
 	if err != nil {
 		return "", nil, fmt.Errorf("client: writing a param: %w", err)
 	}
@@ -177,7 +177,7 @@ func (a *Attempt) document() ([]byte, error) {
 	if doc.Steps == nil {
 		doc.Steps = []json.RawMessage{}
 	}
-	text, err := marshal(doc)
+	text, err := Marshal(doc)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the transaction: %w", err)
 	}

@@ -75,7 +75,7 @@ func lacksProgram(err error) bool { return HasCode(err, "unknown_file") }
 // definition of a TaskVersion.
 func (c *Client) DeployStored(ctx context.Context, name string, definition TaskDefinition, o TaskOptions) (*Deployment, error) {
 	ctx = c.withCaller(ctx)
-	doc, err := marshal(definition)
+	doc, err := Marshal(definition)
 	if err != nil {
 		return nil, fmt.Errorf("client: the definition: %w", err)
 	}

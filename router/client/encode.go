@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// marshal writes the JSON of a request. It is like encoding/json, but every time keeps its instant,
-// and text must be UTF-8.
-func marshal(v any) ([]byte, error) { return marshalWith(v, valueOptions) }
+// Marshal writes a document for Transact, Query or another request. It is like encoding/json, but every
+// time keeps its instant, and text that isn't UTF-8 is an error.
+func Marshal(v any) ([]byte, error) { return marshalWith(v, valueOptions) }
 
 // marshalWith refuses text that isn't UTF-8. encoding/json replaces such bytes, which could give two
 // keys, users or tenants one name.

@@ -165,7 +165,7 @@ func executeCall(group string, statements []Statement, b *SQLBatch, id string) (
 			return nil, fmt.Errorf("%w (statements[%d])", err, i)
 		}
 	}
-	body, err := marshal(doc)
+	body, err := Marshal(doc)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the statements' parameters: %w", err)
 	}

@@ -92,7 +92,7 @@ func (tx *Tx) Execute(ctx context.Context, statements ...Statement) ([]Statement
 		if err != nil {
 			return nil, err
 		}
-		if added[i], err = marshal(doc); err != nil {
+		if added[i], err = Marshal(doc); err != nil {
 			return nil, fmt.Errorf("client: writing the statement's parameters: %w", err)
 		}
 	}
@@ -327,7 +327,7 @@ func (tx *Tx) send(ctx context.Context, doc functionRequest) (*Outcome, error) {
 
 func (tx *Tx) newCall(route string, doc functionRequest) (*call, error) {
 	doc.ID = tx.id
-	body, err := marshal(doc)
+	body, err := Marshal(doc)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the transaction: %w", err)
 	}

@@ -22,7 +22,7 @@ type Handover struct {
 // HandOver makes the copy on a node the group's primary and returns when that is done. No request
 // fails because of it. If the node is already primary, nothing changes.
 func (c *Client) HandOver(ctx context.Context, group, node string) (*Handover, error) {
-	body, err := marshal(map[string]string{"node": node})
+	body, err := Marshal(map[string]string{"node": node})
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the wish: %w", err)
 	}

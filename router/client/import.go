@@ -79,7 +79,7 @@ type RejectedRow struct {
 
 // Import executes one batch. If it aborts with cost_exceeded, send fewer rows at once.
 func (c *Client) Import(ctx context.Context, group string, b *ImportBatch) (*ImportResult, error) {
-	head, err := marshal(b)
+	head, err := Marshal(b)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing an import: %w", err)
 	}

@@ -70,7 +70,7 @@ func (c *Client) administer(ctx context.Context, method, path string, query url.
 	}
 	if body != nil {
 		var err error
-		if r.body, err = marshal(body); err != nil {
+		if r.body, err = Marshal(body); err != nil {
 			return nil, fmt.Errorf("client: writing the request: %w", err)
 		}
 		r.contentType = typeJSON

@@ -35,7 +35,7 @@ func (c *Client) Moves(ctx context.Context) (json.RawMessage, error) {
 
 // ExplainMoves is like Moves, as if a setting or a policy were different. It changes nothing.
 func (c *Client) ExplainMoves(ctx context.Context, q MovesQuestion) (json.RawMessage, error) {
-	body, err := marshal(q)
+	body, err := Marshal(q)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (c *Client) ExplainMoves(ctx context.Context, q MovesQuestion) (json.RawMes
 // PauseMoves stops automatic moves from beginning, or lets them begin again. Those that run finish.
 // It answers like Moves.
 func (c *Client) PauseMoves(ctx context.Context, paused bool) (json.RawMessage, error) {
-	body, err := marshal(map[string]bool{"paused": paused})
+	body, err := Marshal(map[string]bool{"paused": paused})
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (c *Client) RunOver(ctx context.Context, group string, b *OverBatch) (*Over
 	if len(b.Params) > 0 {
 		fields["params"] = b.Params
 	}
-	doc, err := marshal(fields)
+	doc, err := Marshal(fields)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing a batch of a run: %w", err)
 	}

@@ -51,7 +51,7 @@ func (c *Client) Session(ctx context.Context, o SessionOptions) (*Session, error
 	if o.Expires != 0 {
 		fields["expires"] = durationText(o.Expires)
 	}
-	body, err := marshal(fields)
+	body, err := Marshal(fields)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the session's user and claims: %w", err)
 	}

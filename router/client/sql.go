@@ -148,7 +148,7 @@ func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := marshal(doc)
+	body, err := Marshal(doc)
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the statement's parameters: %w", err)
 	}
@@ -168,7 +168,7 @@ func (p sqlParam) MarshalJSONTo(out *jsontext.Encoder) error {
 	if !reflect.Indirect(reflect.ValueOf(p.value)).CanFloat() {
 		return jsonv2.MarshalEncode(out, p.value)
 	}
-	text, err := marshal(p.value)
+	text, err := Marshal(p.value)
 	if err != nil {
 		return err
 	}

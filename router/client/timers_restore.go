@@ -35,7 +35,7 @@ type PutCallOptions struct {
 
 // PutCall restores a delayed call, which runs with the rights of its original sender. It needs an admin and format 9.
 func (t *Timers) PutCall(ctx context.Context, id string, o PutCallOptions) error {
-	body, err := marshal(o)
+	body, err := Marshal(o)
 	if err != nil {
 		return err
 	}

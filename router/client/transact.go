@@ -140,7 +140,7 @@ func lineWithID(doc []byte, id string) (line []byte, used string, err error) {
 	if used, ok := findID(line); ok {
 		return append(line, '\n'), used, nil
 	}
-	quoted, err := marshal(id)
+	quoted, err := Marshal(id)
 	if err != nil {
 		return nil, "", fmt.Errorf("client: writing an id: %w", err)
 	}

@@ -102,7 +102,7 @@ func (c *Client) awaitChange(ctx context.Context, group string, o WatchOptions, 
 	if hash != "" {
 		query["hash"] = hash
 	}
-	body, err := marshal(map[string]any{"queries": []any{query}})
+	body, err := Marshal(map[string]any{"queries": []any{query}})
 	if err != nil {
 		return fmt.Errorf("client: the query is not JSON: %w", err)
 	}

@@ -246,7 +246,7 @@ func (f *deployFlags) setCommand(d client.TaskDefinition, file *programFile) err
 	if f.args != nil {
 		run = listOf(f.args)
 	}
-	// A node stores a single file under this name. Converting it replaces each byte that isn't UTF-8.
+	// The client refuses text that isn't UTF-8, so such bytes are replaced. Any name will do for a single file.
 	fileName := string([]rune(filepath.Base(file.Name())))
 	d["run"] = append([]any{cmp.Or(path, fileName)}, run...)
 	program := map[string]any{"sha256": file.program.SHA256}
