@@ -111,8 +111,11 @@ func (l *lineOptions) parseRow() *api.Problem {
 		Key   []*string `json:"key"`
 	}
 	err := json.Unmarshal(l.document, &row, json.RejectUnknownMembers(true))
+	// These refusals have no pointer. Clients take /row for the refusal of a node that knows no reads in batches.
+	if err != nil && !jsontext.Value(l.document).IsValid(jsontext.AllowDuplicateNames(true)) {
+		return &api.Problem{Code: "malformed", Detail: "row: " + notUTF8} // the line's decoder has found all other mistakes
+	}
 	if err != nil || row.Table == "" || len(row.Key) == 0 || slices.Contains(row.Key, nil) {
-		// Clients take the pointer /row for the refusal of a node that knows no reads in batches.
 		return &api.Problem{Code: "malformed", Detail: `row: write only the table and a string for each column of its key, such as {"table": "accounts", "key": ["7"]}`}
 	}
 	l.table, l.document = row.Table, nil
