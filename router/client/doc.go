@@ -54,7 +54,7 @@
 // compression, traces and sessions. testdata/retries.json has the retry rules as data.
 //
 // Answers contain large integers as strings, because many JSON parsers would round them. Unmarshal
-// reads both forms.
+// reads both forms. Marshal writes documents, and refuses text that isn't UTF-8.
 //
 // # What it never does
 //
