@@ -79,7 +79,7 @@ race:
 	CGO_ENABLED=1 go test -race -timeout 30m ./...
 
 # The race detector on the packages with most concurrency, for .ci/run. It leaves out tests that only
-# move much data, which would take three minutes. RUN=none only builds.
+# move much data, which would take three minutes. RUN=NAME chooses tests.
 BULK_TESTS := TestSlowPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
 RACE_TEST := CGO_ENABLED=1 go test -race -short -vet=off -timeout 30m
 race-check:
@@ -87,6 +87,11 @@ race-check:
 	$(RACE_TEST) -run '$(or $(RUN),^TestReadingAhead)' ./engine/sql
 	$(RACE_TEST) -run '$(RUN)' -skip '^TestSlow' ./router/node/...
 	$(RACE_TEST) -run '$(or $(RUN),^TestSlowAMirrorIsATask$$)' ./router/node
+
+# Compile most of what race-check needs, so that .ci/run can do that early. It links nothing, because Go doesn't cache that.
+.PHONY: race-packages
+race-packages:
+	CGO_ENABLED=1 go build -race ./router/node
 
 # Run each fuzz function for FUZZTIME. FUZZ=engine/sql chooses folders.
 FUZZTIME ?= 5s
