@@ -12,7 +12,7 @@ import (
 	"lockstep/engine/record"
 )
 
-// ErrStopped reports that the work was cancelled because the replica is closing.
+// ErrStopped reports that the work was cancelled, because the replica is closing or the caller no longer waits.
 var ErrStopped = errors.New("stopped")
 
 func stopped(stop <-chan struct{}) bool {

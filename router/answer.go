@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/api"
@@ -252,6 +253,8 @@ func ProblemOf(err error) *api.Problem {
 		}
 	}
 	switch {
+	case errors.Is(err, engine.ErrStopped): // the request's context has ended, perhaps after a proposal
+		p.Code, p.Detail = "outcome_unknown", "the request ran out of time, or its node is stopping: send it again"
 	case outlastedRewrite(err):
 		p.Code = "unavailable"
 	case ReplicaClosed(err):

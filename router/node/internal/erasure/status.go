@@ -12,6 +12,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/monitor"
@@ -73,7 +74,18 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 	if _, step, _ := nextStep(c); step != nil {
 		_, _ = c.Operate(ctx, *step)
 	}
-	return s.describe(ctx, c, o.Revision)
+	described, err := s.describe(ctx, c, o.Revision)
+	if err != nil {
+		return api.Erasure{}, afterBeginning(err)
+	}
+	return described, nil
+}
+
+// afterBeginning keeps an error from saying that nothing was applied, because the erasure goes on.
+func afterBeginning(err error) *api.Problem {
+	p := router.ProblemOf(err)
+	p.Unknown, p.Detail = true, "the erasure has begun, but its status can't be read: "+p.Detail
+	return p
 }
 
 // beginOperation returns the operation that begins an erasure, with the places that it must remember.
