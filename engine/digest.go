@@ -12,7 +12,7 @@ import (
 	"lockstep/engine/record"
 )
 
-// ErrStopped reports that the work was cancelled, because the replica is closing or the caller no longer waits.
+// ErrStopped reports that the work was cancelled through its stop channel, for example because the replica is closing.
 var ErrStopped = errors.New("stopped")
 
 func stopped(stop <-chan struct{}) bool {
