@@ -33,6 +33,7 @@ import (
 //	   groups start with version 8 of the language
 //	9  ids, delayed calls and files keep tenants apart. New groups start with version 9 of
 //	   the language
+//	10 the defaults lose and repeat nothing. New groups start with version 10 of the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -62,8 +63,10 @@ const (
 	FormatUpkeep = 8
 	// FormatTenants is the first format in which an id never reaches what another tenant has sent.
 	FormatTenants = 9
+	// FormatSafety is the first format whose defaults lose and repeat nothing.
+	FormatSafety = 10
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 9
+	NewestFormat = 10
 )
 
 // firstLanguage is the language version of new groups in the first format.
@@ -72,15 +75,16 @@ const firstLanguage = 1
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
 var formatLanguage = [NewestFormat + 1]uint32{
-	1: firstLanguage,
-	2: lang.TypedVersion,
-	3: lang.EvolutionVersion,
-	4: lang.ServicesVersion,
-	5: lang.TimersVersion,
-	6: lang.TimersVersion,
-	7: lang.ApplicationsVersion,
-	8: lang.UpkeepVersion,
-	9: lang.TenantsVersion,
+	1:  firstLanguage,
+	2:  lang.TypedVersion,
+	3:  lang.EvolutionVersion,
+	4:  lang.ServicesVersion,
+	5:  lang.TimersVersion,
+	6:  lang.TimersVersion,
+	7:  lang.ApplicationsVersion,
+	8:  lang.UpkeepVersion,
+	9:  lang.TenantsVersion,
+	10: lang.SafetyVersion,
 }
 
 func knownFormat(f uint32) error {

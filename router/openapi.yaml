@@ -4,7 +4,7 @@
 openapi: 3.0.3
 info:
   title: Lockstep
-  version: 0.1.0
+  version: 0.2.0
   license: {name: Apache-2.0, url: 'https://www.apache.org/licenses/LICENSE-2.0'}
   description: |
     Lockstep orders whole transactions in a replicated log and executes them identically on every

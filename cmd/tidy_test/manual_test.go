@@ -3,6 +3,7 @@ package tidy
 import (
 	"path"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -13,7 +14,8 @@ var numberedVersion = regexp.MustCompile(`(?i)\b(format|language)s?(\s+version)?
 func TestTheManualDescribesANewCluster(t *testing.T) {
 	for _, name := range files(t) {
 		inManual := name == "README.md" || path.Dir(name) == "router/docs" && path.Ext(name) == ".md"
-		if !inManual || path.Base(name) == "upgrading.md" || path.Base(name) == "contributing.md" {
+		isAboutVersions := slices.Contains([]string{"upgrading.md", "changelog.md", "contributing.md"}, path.Base(name))
+		if !inManual || isAboutVersions {
 			continue
 		}
 		for _, mention := range numberedVersion.FindAllString(read(t, name), -1) {

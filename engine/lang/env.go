@@ -55,7 +55,7 @@ func NewEnv() (*Env, error) {
 	if e.versions[ApplicationsVersion], err = e.extend(ApplicationsVersion, functions()); err != nil {
 		return nil, err
 	}
-	for _, v := range []uint32{UpkeepVersion, TenantsVersion} {
+	for _, v := range []uint32{UpkeepVersion, TenantsVersion, SafetyVersion} {
 		if e.versions[v], err = e.extend(v, append(functions(), upkeepTable()...)); err != nil {
 			return nil, err
 		}

@@ -43,8 +43,12 @@ const UpkeepVersion uint32 = 8
 // refuses text that earlier versions read differently from its author.
 const TenantsVersion uint32 = 9
 
+// SafetyVersion refuses text that can give a wrong result, a loss or a leak, unless its author
+// states the intent. Values keep their types in SQL.
+const SafetyVersion uint32 = 10
+
 // NewestVersion is the version of new groups.
-const NewestVersion = TenantsVersion
+const NewestVersion = SafetyVersion
 
 // Kind is the outermost part of a static type.
 type Kind uint8

@@ -6,7 +6,7 @@ import (
 )
 
 // release is the version of a program that was built without a Git repository.
-const release = "0.1.0"
+const release = "0.2.0"
 
 // linked is set by the linker.
 var linked string
