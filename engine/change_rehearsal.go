@@ -118,6 +118,7 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 		return nil
 	}
 	r.Plan = schema.PlanOf(v.compiled.Schema, next.Schema)
+	r.Plan.Changes = append(r.Plan.Changes, changesOfSQL(v.compiled.Language, next.Language)...)
 	if r.Lost, err = v.losses(r.Plan.Lost, stop); err != nil {
 		return err
 	}

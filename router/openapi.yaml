@@ -471,7 +471,7 @@ paths:
         - {$ref: '#/components/parameters/AtRevisionParam'}
         - {$ref: '#/components/parameters/MaxLagMsParam'}
         - {name: explain, in: query, schema: {type: boolean}, description: Return the plan instead of the rows}
-        - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, `*` has the key and then the other columns in the order of the schema''s files. Otherwise those are sorted by name. With `expressions=typed`, bools, durations and json keep their types in expressions and unions'}
+        - {name: Prefer, in: header, schema: {type: string}, description: 'Only a group with an older language needs this. There, `order=written` gives `*` the key and then the other columns in the order of the schema''s files, not by name. With `expressions=typed`, bools, durations and json keep their types in expressions and unions'}
         - {name: raw, in: query, schema: {type: boolean}, description: 'In CSV, put no apostrophe before text that a spreadsheet would run as a formula'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Statement'}}}}
       responses:
@@ -2188,7 +2188,7 @@ components:
     ScheduleParam: {name: schedule, in: path, required: true, schema: {type: string}}
     CallParam: {name: call, in: path, required: true, schema: {type: string}, description: 'The id of a delayed call, percent-encoded: a slash is %2F'}
     IdempotencyKeyParam: {name: Idempotency-Key, in: header, schema: {type: string}, description: 'A retry with the same key is executed only once'}
-    TypedExpressionsParam: {name: Prefer, in: header, schema: {type: string}, description: 'With `expressions=typed`, bools, durations and json keep their types in the expressions and unions of SQL results. Send it with every request of a transaction function, or with none'}
+    TypedExpressionsParam: {name: Prefer, in: header, schema: {type: string}, description: 'Only a group with an older language needs this. With `expressions=typed`, bools, durations and json keep their types in the expressions and unions of SQL results there too. Send it with every request of a transaction function, or with none'}
     NodeParam: {name: node, in: path, required: true, schema: {type: string}}
     SiteParam: {name: site, in: path, required: true, schema: {type: string}, description: 'A value of the node label `site`'}
     TaskParam: {name: task, in: path, required: true, schema: {type: string}}

@@ -100,9 +100,9 @@ func checkPipes(t *testing.T) {
 	says(t, "changes|clinic|--from=0|--once", row)
 	says(t, allVisits, "_REVISION  FEE      ID  NOTE")
 	says(t, allVisits+"|-ojson", row)
-	says(t, "sql|clinic|select * from visits", "ID  FEE      NOTE")
-	says(t, "sql|clinic|select * from visits|-ocsv", "id,fee,note,who")
-	says(t, "sql|clinic|select * from visits|-ojson", `[1,1234567,"a cough`)
+	says(t, "sql|clinic|select * from visits", "WHO  ID  NOTE")
+	says(t, "sql|clinic|select * from visits|-ocsv", "who,id,note,fee")
+	says(t, "sql|clinic|select * from visits|-ojson", `["Ann",1,"a cough`)
 	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|age:=3|-ojson", "params are id, note, who")
 	must(t, "tx", "clinic", `{"steps": [{"later": {"call": "admit", "id": "'cy'", "in": "100h", "params": {"who": "'Cy'", "id": 3, "note": "'x'"}}}]}`)
 	says(t, "later|get|clinic|cy", `{"id":3,"note":"x","who":"Cy"}`)
@@ -137,7 +137,7 @@ func checkNarrowTerminal(t *testing.T) {
 	shown := func(args ...string) string {
 		return onTerminal(t, 40, "select * from visits; select * from visits;", append([]string{"sql", "clinic"}, args...)...)
 	}
-	if got := shown(); strings.Count(got, "1   Ann  a cough that has …  1234567") != 2 || strings.Count(got, "--wide shows everything") != 1 {
+	if got := shown(); strings.Count(got, "Ann  1   a cough that has …  1234567") != 2 || strings.Count(got, "--wide shows everything") != 1 {
 		t.Errorf("on 40 columns:\n%s", got)
 	}
 	if got := shown("--wide"); !strings.Contains(got, "for three weeks  1234567") || strings.Contains(got, "--wide") {

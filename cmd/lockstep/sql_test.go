@@ -47,7 +47,7 @@ func checkSQLCommand(t *testing.T) {
 		want     string
 	}{
 		{"|select id, balance from accounts where id = :id|id=ann", "", 0, "ID   BALANCE\nann  9007199254740993\n"},
-		{"|select max(duration('90s')) as v|-ocsv", "", 0, "v\r\n90000000000\r\n"},
+		{"|select max(duration('90s')) as v|-ocsv", "", 0, "v\r\n90s\r\n"},
 		{"|select max(duration('90s')) as v|-ocsv|--typed-expressions", "", 0, "v\r\n90s\r\n"},
 		{"|begin; select max(duration('90s')) as v; commit|-ojson|--write|--typed-expressions", "", 0, `"rows":[["90s"]]`},
 		{"|select ? / ?|1:=7|2:=2.0|-ojson|--consistency=local", "", 0, `"rows":[[3.5]]`},

@@ -56,6 +56,7 @@ type statementKey struct {
 	choice              choice
 	unmerged            bool
 	typed               bool   // see Options.TypedExpressions
+	strict              bool   // see Options.isStrict
 	padded              string // see Request.paddedParams
 	kinds               string // see derived.columnKinds
 }
@@ -173,7 +174,7 @@ func (c *conn) table(name string) *schema.Table {
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.
 func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
-	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged, c.run.TypedExpressions, r.paddedParams(), r.derived.columnKinds()}
+	key := statementKey{prefix, text, r.types, c.run.choice, c.run.unmerged, c.run.TypedExpressions, c.run.isStrict, r.paddedParams(), r.derived.columnKinds()}
 	if s := c.statements[key]; s != nil {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"lockstep/engine/lang"
 )
 
 const everyType = `# ordered
@@ -31,9 +33,9 @@ func groupOfEveryType(t *testing.T) *group {
 	return g
 }
 
-// typed returns the type and the values of a statement's first column, with typed expressions.
+// typed returns the type and the values of a statement's first column, in a group of the newest language.
 func (g *group) typed(text string) string {
-	lines, columns, err := g.query(&Request{Text: text}, Options{TypedExpressions: true})
+	lines, columns, err := g.query(&Request{Text: text}, Options{})
 	if err != nil {
 		return err.Error()
 	}
@@ -74,8 +76,16 @@ func TestTypedExpressionsKeepTheirTypes(t *testing.T) {
 			t.Errorf("%s gives %s, want %s", text, got, want)
 		}
 	}
-	if lines, _, _ := g.query(&Request{Text: "select max(took) from t"}, Options{}); fmt.Sprint(lines) != "[[90000000000]]" {
-		t.Errorf("the statement gives %s without the option", lines)
+}
+
+func TestAnEarlierLanguageHasTypedExpressionsOnRequest(t *testing.T) {
+	g := groupOfEveryType(t)
+	g.setLanguage(lang.TenantsVersion)
+	for typed, want := range map[bool]string{false: "[[90000000000]]", true: `[["90s"]]`} {
+		lines, _, err := g.query(&Request{Text: "select max(took) from t"}, Options{TypedExpressions: typed})
+		if fmt.Sprint(lines) != want {
+			t.Errorf("with TypedExpressions %t, the statement gives %s, %v; want %s", typed, lines, err, want)
+		}
 	}
 }
 
@@ -208,7 +218,7 @@ func TestTypedExpressionsKnowTheirTypesInAdvance(t *testing.T) {
 	}
 	for e, want := range wanted {
 		text := fmt.Sprintf("select %[1]s from t union all select %[1]s from t", e)
-		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{TypedExpressions: true}))
+		rows := must(g.pool.Query(g.view, &Request{Text: text}, Options{}))
 		if got := rows.Columns()[0].Type; got != want {
 			t.Errorf("%s has the type %s, want %s", e, got, want)
 		}

@@ -213,6 +213,9 @@ func TestEveryOperatorAndClauseOverEveryType(t *testing.T) {
 				try(typ, g.pick(clauses...), operator)
 			}
 			for _, operator := range aggregates {
+				if typ == "duration" && operator == "avg(N)" { // ours has whole nanoseconds
+					operator = "round(avg(N))"
+				}
 				try(typ, g.pick("select E from t", "select E from t where C", "select distinct E from t order by 1"), operator)
 			}
 			for _, clause := range clauses {

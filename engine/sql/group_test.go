@@ -84,6 +84,10 @@ func (g *group) setSchema(document string) {
 	g.apply(entry.Encode(&entry.Schema{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Document: stored, TimeMillis: 1}))
 }
 
+func (g *group) setLanguage(version uint32) {
+	g.apply(entry.Encode(&entry.Language{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Version: version, TimeMillis: 1}))
+}
+
 func (g *group) apply(cmd []byte) {
 	g.index++
 	if err := g.machine.Apply(entry.Raw{Index: g.index, Cmd: cmd}); err != nil {

@@ -92,8 +92,12 @@ func (w *writer) insertedColumns(s *ast.InsertStmt) (into []target, err error) {
 	order, declared := w.conn.columnsOf(t), w.conn.outline.Find("tables", t.Name, "columns")
 	for i, column := range order {
 		if len(order) > 1 && (declared == nil || i >= len(declared.Parts) || declared.Parts[i].Key != t.Columns[column].Name) {
-			return nil, w.invalidAt(w.name, "the order of the columns is not certain, because the schema doesn't list the key first, or was sent without an order: "+
-				"name them, as in insert into %s (%s)", t.Name, strings.Join(t.Names(order), ", "))
+			cause := "doesn't list the key first"
+			if declared == nil {
+				cause = "was stored without an order"
+			}
+			return nil, w.invalidAt(w.name, "the order of the columns is not certain, because the schema %s: name them, as in insert into %s (%s)",
+				cause, t.Name, strings.Join(t.Names(order), ", "))
 		}
 		if t.Columns[column].Computed == nil {
 			into = append(into, target{table: t, column: column})

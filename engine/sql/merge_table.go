@@ -118,7 +118,7 @@ func (c *conn) declareMerging(t *table, layout mergeLayout) (quoted string, err 
 // declaration has a key that nothing reads, because SQLite counts the columns of the key as used.
 // The subtotals aren't HIDDEN, because such a column loses its collation. A query with * is never merged.
 func (t *mergingTable) declaration() string {
-	columns, _ := t.inner.declaredColumns()
+	columns := t.inner.declaredColumns()
 	for i, s := range t.subtotals {
 		typ := sqlTypes[t.kindOf(s)]
 		columns = append(columns, fmt.Sprintf("%s %s COLLATE %s", markedName(i), typ.declared, typ.collation))

@@ -19,7 +19,7 @@ import (
 type table struct {
 	*schema.Table
 	conn *conn
-	// order maps SQLite's columns to the schema's: the key, the others, old names, and the revision.
+	// order maps SQLite's columns to the schema's: those of columnsOf, old names, and the revision.
 	order   []int
 	kinds   []lang.Kind // by column of the schema
 	counted *statistics // for callers who see only some rows; nil until it is needed
@@ -43,10 +43,15 @@ func (t *table) view() *engine.View {
 	return r.subqueryView()
 }
 
-// columnsOf returns a table's key, and then its other columns in the order of the outline or by name.
+// columnsOf returns a table's columns in the order of the outline, or else by name. The key comes first if there is
+// no outline, and before lang.SafetyVersion.
 func (c *conn) columnsOf(t *schema.Table) []int {
-	order := slices.Clone(t.Key)
-	if written := c.outline.Find("tables", t.Name, "columns"); written != nil {
+	var order []int
+	written := c.outline.Find("tables", t.Name, "columns")
+	if written == nil || c.schema.Language < lang.SafetyVersion {
+		order = slices.Clone(t.Key)
+	}
+	if written != nil {
 		for _, part := range written.Parts {
 			if column, ok := t.Column(part.Key); ok && column < len(t.Columns) && !slices.Contains(order, column) {
 				order = append(order, column)
@@ -77,11 +82,14 @@ func newTable(c *conn, t *schema.Table) *table {
 // declaration describes the table to SQLite. It needs the key to find duplicates when it
 // combines several indexes for an OR.
 func (t *table) declaration() string {
-	columns, names := t.declaredColumns()
-	return fmt.Sprintf("CREATE TABLE x(%s, PRIMARY KEY(%s)) WITHOUT ROWID", strings.Join(columns, ", "), strings.Join(names[:len(t.Key)], ", "))
+	var key []string
+	for _, name := range t.Names(t.Key) {
+		key = append(key, sqlite3.QuoteIdentifier(name))
+	}
+	return fmt.Sprintf("CREATE TABLE x(%s, PRIMARY KEY(%s)) WITHOUT ROWID", strings.Join(t.declaredColumns(), ", "), strings.Join(key, ", "))
 }
 
-func (t *table) declaredColumns() (columns, names []string) {
+func (t *table) declaredColumns() (columns []string) {
 	for i, column := range t.order[:len(t.order)-1] {
 		name, typ := sqlite3.QuoteIdentifier(t.Columns[column].Name), sqlTypes[t.kinds[column]]
 		if i >= len(t.Columns) {
@@ -91,9 +99,9 @@ func (t *table) declaredColumns() (columns, names []string) {
 		if !t.Columns[column].Optional {
 			text += " NOT NULL" // otherwise min() can't use an index
 		}
-		columns, names = append(columns, text), append(names, name)
+		columns = append(columns, text)
 	}
-	return append(columns, schema.RevisionField+" INT HIDDEN"), names
+	return append(columns, schema.RevisionField+" INT HIDDEN")
 }
 
 type operator uint8

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/engine"
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
 )
@@ -39,10 +40,11 @@ type Pool struct {
 // Query starts a statement. The view must stay open until the Rows are closed. If the statement
 // is wrong or exceeds a limit, the error of Query or Rows.Err is a *program.Refusal.
 func (p *Pool) Query(view *engine.View, request *Request, o Options) (*Rows, error) {
-	if d := request.derived; d != nil && !d.isReturned {
-		o.TypedExpressions = false
-	}
-	r := &Rows{pool: p, conn: p.take(view.Compiled(), request.SchemaOrder), run: run{Options: o, view: view, derived: request.derived}}
+	o.isStrict = languageOf(view) >= lang.SafetyVersion
+	isReturned := request.derived == nil || request.derived.isReturned
+	o.TypedExpressions = isReturned && (o.isStrict || o.TypedExpressions)
+	c := p.take(view.Compiled(), o.isStrict || request.SchemaOrder)
+	r := &Rows{pool: p, conn: c, run: run{Options: o, view: view, derived: request.derived}}
 	r.conn.run, r.run.samples = &r.run, &p.samples
 	r.fail(guard(func() error {
 		if err := r.start(request); err != nil || !r.conn.forgetForeignPlan() {
@@ -55,6 +57,14 @@ func (p *Pool) Query(view *engine.View, request *Request, o Options) (*Rows, err
 		return nil, r.Err()
 	}
 	return r, nil
+}
+
+// languageOf returns the language of a view's schema, or of its group if that has no schema yet.
+func languageOf(view *engine.View) uint32 {
+	if compiled := view.Compiled(); compiled != nil {
+		return compiled.Language
+	}
+	return view.Position().Language
 }
 
 // take finds a connection whose tables have the wanted order. A schema's outline can change while

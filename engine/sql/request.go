@@ -24,6 +24,7 @@ type Request struct {
 	// Explain returns the statement's plan instead of its rows.
 	Explain bool
 	// SchemaOrder makes * list the columns after the key as the schema's files do, not by name.
+	// From lang.SafetyVersion on, * always has the order of those files.
 	SchemaOrder bool
 
 	written *Request // has the text of each parameter that is a double, and true for a decimal; may be nil

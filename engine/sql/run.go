@@ -54,11 +54,13 @@ type Options struct {
 	// Ended is called after each statement of a transaction, also one that fails. So the caller can take its time.
 	Ended func(StatementUsage)
 	// TypedExpressions lets bools, durations and json keep their types in the expressions and unions of a result.
+	// From lang.SafetyVersion on, they always do.
 	TypedExpressions bool
 
 	byKey         *schema.Table       // is read without its indexes, for a batch
 	rereadsByKey  bool                // that applies only to its name with the writtenPrefix
 	subqueryView  func() *engine.View // for all tables without the writtenPrefix; nil: the usual view
+	isStrict      bool                // the group has lang.SafetyVersion
 	inTransaction bool
 	rowsBefore    uint64      // that the transaction has read
 	merging       mergeBudget // zero: the usual one

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 )
 
@@ -47,6 +48,30 @@ func TestAStarFollowsTheSchemaOnRequest(t *testing.T) {
 	if !strings.HasSuffix(fmt.Sprint(err), "people has id, name, city, age, _revision") {
 		t.Errorf("an unknown column: %v", err)
 	}
+}
+
+func TestAStarHasTheOrderOfTheSchema(t *testing.T) {
+	g := newGroup(t, "# ordered"+people)
+	g.write("execute", "insert into people values ('Ann', 1, 'Oslo', 30)")
+	const row = `["Ann",1,"Oslo",30]`
+	for text, want := range map[string]string{
+		"select * from people":                                               row,
+		"select * from people where id = 1 or age = 30":                      row,
+		"select * from people union select name, id, city, age from people":  row,
+		"select * from people where age = 30 order by 2":                     row,
+		"select city, count(*), sum(age), max(id) from people group by city": `["Oslo",1,30,1]`,
+	} {
+		if lines, _, err := g.query(&Request{Text: text}, Options{}); fmt.Sprint(lines) != "["+want+"]" {
+			t.Errorf("%s gives %v, %v; want %s", text, lines, err, want)
+		}
+	}
+	g.wantIn(g.write("execute", "update people set age = 30 returning *"), row)
+
+	g.setLanguage(lang.TenantsVersion)
+	g.wantIn(g.answer("sql", "select * from people"), `[1,30,"Oslo","Ann"]`)
+	g.wantIn(g.write("execute", "insert into people values ('Bo', 2, 'Rome', 40)"), "the schema doesn't list the key first")
+	plan := g.view.RehearseLanguage(must(g.env.At(lang.SafetyVersion)), nil).Plan
+	g.wantIn(fmt.Sprint(plan.Changes), "* has the columns in the schema's order", "keep their types")
 }
 
 func TestAnUnknownTableListsOnlyReadableOnes(t *testing.T) {

@@ -70,9 +70,6 @@ changes each row exactly once. It shows the count and a sample, and asks first. 
 isn't atomic. Repeat the command to continue it after an interruption. A job that
 repeats a finished run needs --again. --abandon gives up a run that can't finish.
 
-On a terminal, * has the key and then the other columns in the schema's order. In
-pipes, JSON and CSV those are sorted by name.
-
 -o csv streams a result of any length, and has no deadline unless you give --timeout.
 If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 --consistency works as for lockstep query.
@@ -144,7 +141,7 @@ and the column _group says which one returned a row.
 	c.Flags().Uint64Var(&s.options.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
 	c.Flags().DurationVar(&s.options.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
 	c.Flags().BoolVar(&s.options.Explain, "explain", false, "show the plan instead of running the statement")
-	c.Flags().BoolVar(&conn.TypedExpressions, "typed-expressions", false, "keep the types of bools, durations and json in expressions and unions")
+	c.Flags().BoolVar(&conn.TypedExpressions, "typed-expressions", false, "keep the types of expressions also in a group with an older language")
 	c.Flags().BoolVar(&s.writes.allowed, "write", false, "allow INSERT, UPDATE, DELETE and BEGIN … COMMIT")
 	c.Flags().BoolVar(&s.writes.dryRun, "dry-run", false, "with --write: write nothing, and show the rows that would change")
 	c.Flags().StringVar(&s.writes.id, "id", "", "with --write: the transaction's id, 1 to 255 printable characters (default: a new one)")
