@@ -146,8 +146,14 @@ func TestSecretsAreNotRepeated(t *testing.T) {
 			}
 		}
 	}
-	// A truncated request and an invalid one.
-	for _, text := range []string{"GET /v1/status HTTP/1.1\r\nAuthorization: Bearer " + secret, "Authorization: Bearer " + secret + "\r\n\r\n"} {
+	const head = "GET /v1/status HTTP/1.1\r\nHost: localhost\r\n"
+	for _, text := range []string{
+		head + "Authorization: Bearer " + secret, // cut short
+		"Authorization: Bearer " + secret + "\r\n\r\n",
+		head + "Authorization: Bearer " + secret + "\r\r\n\r\n", // from a file with Windows line ends
+		head + "Authorization Bearer " + secret + "\r\n\r\n",
+		head + "Content-Length: " + secret + "\r\n\r\n",
+	} {
 		conn := connect(t, addr)
 		_, _ = io.WriteString(conn, text)
 		_ = conn.(*net.TCPConn).CloseWrite()

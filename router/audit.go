@@ -55,7 +55,7 @@ func (rq *Request) action(name, target string) api.Action {
 	}
 	return api.Action{
 		Time: rq.Start.UTC(), Caller: who.Name, Token: who.WithoutUser(), From: rq.HTTP.RemoteIP().String(),
-		Action: name, Group: rq.Group, Target: target, Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
+		Action: name, Group: callers.Redact(rq.Group), Target: callers.Redact(target), Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
 	}
 }
 
@@ -87,7 +87,7 @@ func (s *Server) recordAudited(rq *Request, do func(*Request) *api.Problem) *api
 		a.Detail = "dry run"
 	}
 	if rq.About != "" {
-		a.Target = rq.About
+		a.Target = callers.Redact(rq.About)
 	}
 	// A forwarded request has the other node's refusal in its body.
 	switch refused := a.Status/100 == 4 || p != nil && p.NotApplied() || p == nil && a.Status/100 == 5 && isRefusal(rq.HTTP.Response.Body()); {
@@ -222,8 +222,9 @@ func (s *Server) beginRecord(rq *Request, a *api.Action) {
 	a.Number = number
 }
 
-// truncateDetail shortens a detail for the audit log.
+// truncateDetail prepares a detail for the audit log.
 func truncateDetail(text string) string {
+	text = callers.Redact(text)
 	if len(text) > auditDetailBytes {
 		return strings.ToValidUTF8(text[:auditDetailBytes], "") + "…"
 	}

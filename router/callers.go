@@ -50,8 +50,7 @@ func (s *Server) awaitDirectory(rq *Request) *api.Problem {
 	return nil
 }
 
-// identify authenticates the caller. An unknown token is accepted while authentication is off,
-// unless it is a task's.
+// identify authenticates the caller.
 func (s *Server) identify(rq *Request) *api.Problem {
 	if rq.method.Needs == Public {
 		return nil
@@ -60,9 +59,10 @@ func (s *Server) identify(rq *Request) *api.Problem {
 	c := credentialsOf(rq)
 	rq.Caller, err = s.authenticate(c, rq.Directory)
 	// Another node may have added the caller, the key, the task or the first admin just now.
-	lacksCaller := rq.Directory.On && mayBeNewCaller(err)
-	lacksKey := errors.Is(err, callers.ErrSessionKey) && rq.Directory.On
-	lacksAdmin := errors.Is(err, callers.ErrUnknown) && !rq.Directory.On && rq.has(ChangesRights)
+	checked := c.mustBeValid(rq.Directory)
+	lacksCaller := checked && mayBeNewCaller(err)
+	lacksKey := checked && errors.Is(err, callers.ErrSessionKey)
+	lacksAdmin := errors.Is(err, callers.ErrUnknown) && !checked && rq.has(ChangesRights)
 	if lacksCaller || lacksKey || lacksAdmin || errors.Is(err, callers.ErrTaskGone) {
 		if failure := rq.SyncCatalog(); failure != nil {
 			if lacksCaller {
@@ -74,7 +74,7 @@ func (s *Server) identify(rq *Request) *api.Problem {
 		rq.Caller, err = s.authenticate(c, rq.Directory)
 	}
 	rq.liftLimitsForRestore()
-	if err == nil || !rq.Directory.On && !c.fromTask() {
+	if err == nil || !c.mustBeValid(rq.Directory) {
 		return nil
 	}
 	return api.Unauthenticated(err.Error())
@@ -103,6 +103,20 @@ type credentials struct {
 	certificate   string // name in the client certificate, valid until ends
 	ends          time.Time
 	caller        *access.Who // set if another node authenticated the caller
+}
+
+// mustBeValid reports whether wrong credentials are refused, and not taken for none. A revoked token must not gain
+// rights in an open cluster. But a certificate or another scheme may be meant only for the connection or for a proxy.
+func (c credentials) mustBeValid(d *callers.Directory) bool {
+	token, isBearer := c.bearer()
+	hasToken := isBearer && token != "" || c.inAddress != "" || c.caller != nil
+	return d.On || d.BindsTokens && hasToken || c.fromTask()
+}
+
+// bearer returns the token of the Authorization header.
+func (c credentials) bearer() (token string, ok bool) {
+	scheme, token, _ := strings.Cut(c.authorization, " ")
+	return strings.TrimSpace(token), strings.EqualFold(scheme, "Bearer")
 }
 
 func credentialsOf(rq *Request) (c credentials) {
@@ -141,11 +155,11 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 		}
 		return nil, callers.ErrUnknown
 	case c.authorization != "":
-		scheme, token, _ := strings.Cut(c.authorization, " ")
-		if !strings.EqualFold(scheme, "Bearer") {
+		token, isBearer := c.bearer()
+		if !isBearer {
 			return nil, errors.New("the Authorization header must use the Bearer scheme")
 		}
-		return s.cfg.Callers.Identify(strings.TrimSpace(token))
+		return s.cfg.Callers.Identify(token)
 	case c.inAddress != "":
 		if !callers.IsSession(c.inAddress) && (d.On || !c.fromTask()) {
 			return nil, errors.New("only a session token (POST /v1/auth/session) may be in the address, because proxies log addresses")
@@ -165,12 +179,17 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 // identify a client, whatever their name.
 const nodeUnit = "lockstep-node"
 
-// authorize checks the caller's rights. If authentication is on, it denies by default.
+// Restricted reports whether the caller has only the rights of its roles. Otherwise it may do everything.
+func (rq *Request) Restricted() bool {
+	return rq.Directory != nil && rq.Directory.RestrictsToken(rq.Caller)
+}
+
+// authorize checks the caller's rights. It denies a restricted caller by default.
 func authorize(rq *Request) *api.Problem {
 	if p := rq.confineTask(); p != nil {
 		return p
 	}
-	if rq.method.Needs == Public || !rq.Directory.On {
+	if rq.method.Needs == Public || !rq.Restricted() {
 		return nil
 	}
 	if p := rq.method.Needs.check(rq.Caller, rq.Group); p != nil {
@@ -194,7 +213,7 @@ func (rq *Request) hasKey() bool { return rq.HTTP.Request.Header.Peek("Idempoten
 
 // Require refuses a caller that lacks a right in a group, or in the cluster if group is empty.
 func (rq *Request) Require(right callers.Right, group string) *api.Problem {
-	if rq.Directory == nil || !rq.Directory.On {
+	if !rq.Restricted() {
 		return nil
 	}
 	return permitted(rq.Caller, right, group)
@@ -203,7 +222,7 @@ func (rq *Request) Require(right callers.Right, group string) *api.Problem {
 // IsStranger reports whether the caller had no role in the group when the request arrived.
 func (rq *Request) IsStranger() bool { return rq.viewer().strangerIn(rq.Group) }
 
-// check refuses a caller that doesn't meet the need in a group. It assumes that authentication is on.
+// check refuses a caller that doesn't meet the need in a group. It assumes that the caller is restricted.
 func (n Need) check(who *callers.Token, group string) *api.Problem {
 	switch {
 	case n == Public || n == Guest:
@@ -216,7 +235,7 @@ func (n Need) check(who *callers.Token, group string) *api.Problem {
 	return permitted(who, n.right(), group)
 }
 
-// permitted refuses a caller that lacks a right in a group. It assumes that authentication is on.
+// permitted refuses a caller that lacks a right in a group. It assumes that the caller is restricted.
 func permitted(who *callers.Token, right callers.Right, group string) *api.Problem {
 	switch {
 	case who == nil:

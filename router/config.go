@@ -84,6 +84,8 @@ type Config struct {
 	Origins []string
 	// Names are this node's host names, in addition to its addresses and localhost.
 	Names []string
+	// Loopback says that only this machine reaches the server. While it is open, it then answers only to its own names.
+	Loopback bool
 
 	// HeadTimeout limits the TLS handshake, and the time from a request's first byte to the end of
 	// its headers. It keeps slow senders from holding connections.

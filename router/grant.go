@@ -48,15 +48,16 @@ func (st *grant) check() *api.Problem {
 		return nil
 	}
 	who, err := st.srv.authenticate(st.by, d)
-	if d.On || err != nil && st.by.fromTask() {
-		if err != nil {
-			return api.Unauthenticated(err.Error())
-		}
+	if err != nil && st.by.mustBeValid(d) {
+		return api.Unauthenticated(err.Error())
+	}
+	restricted := d.RestrictsToken(who)
+	if restricted {
 		if p := st.needs.check(who, st.group); p != nil {
 			return p
 		}
 	}
-	if !d.On || who.Expires == 0 && st.by.certificate == "" {
+	if !restricted || who.Expires == 0 && st.by.certificate == "" {
 		st.settled.Store(d)
 	}
 	return nil

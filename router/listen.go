@@ -218,11 +218,17 @@ func speaksHTTP(start string) bool {
 	return false
 }
 
-// redactingLogger logs fasthttp's messages about single connections. It omits the received data, which may
-// contain a token.
+// redactingLogger logs fasthttp's messages about single connections. The text of its errors repeats received
+// data in many forms, and that may be a token. So only addresses, numbers and the network's own errors are kept.
 type redactingLogger struct{ log *slog.Logger }
 
 func (q redactingLogger) Printf(format string, args ...any) {
-	detail, _, _ := strings.Cut(fmt.Sprintf(format, args...), ` in "`)
-	q.log.Debug("http", "detail", detail)
+	var kept []any
+	for _, arg := range args {
+		switch arg.(type) {
+		case net.Addr, int, *net.OpError:
+			kept = append(kept, arg)
+		}
+	}
+	q.log.Debug("http", "detail", format, "with", fmt.Sprint(kept))
 }

@@ -19,10 +19,11 @@ type origins struct {
 	all    bool            // allow every origin
 	listed map[string]bool // in addition to the node's own
 	names  map[string]bool // the node's own host names
+	hosts  map[string]bool // the host names of the listed origins, whose servers may pass requests on
 }
 
 func newOrigins(listed, names []string) (o origins, err error) {
-	o.listed, o.names = map[string]bool{}, map[string]bool{"localhost": true}
+	o.listed, o.hosts, o.names = map[string]bool{}, map[string]bool{}, map[string]bool{"localhost": true}
 	for _, text := range listed {
 		one, err := api.ParseOrigin(text)
 		if err != nil {
@@ -30,6 +31,9 @@ func newOrigins(listed, names []string) (o origins, err error) {
 		}
 		o.all = o.all || one == "*"
 		o.listed[one] = true
+		if _, host, ok := strings.Cut(one, "://"); ok {
+			o.hosts[hostName(host)] = true
+		}
 	}
 	for _, name := range names {
 		o.names[strings.ToLower(name)] = true
@@ -41,6 +45,21 @@ var (
 	headerOrigin    = []byte("Origin")
 	headerFetchSite = []byte("Sec-Fetch-Site")
 )
+
+// checkHost protects an open node on loopback from a site that points its own name at 127.0.0.1. For a browser, such
+// a page reads from its own origin, so only Host gives it away. With TLS, the certificate doesn't have that name.
+func (s *Server) checkHost(rq *Request) *api.Problem {
+	if !s.cfg.Loopback || rq.Forwarded || rq.method.Needs == Public || rq.Directory.On || rq.HTTP.IsTLS() {
+		return nil
+	}
+	host := string(rq.HTTP.Request.Header.Host())
+	if host == "" || s.origins.own(host) || s.origins.hosts[hostName(host)] {
+		return nil
+	}
+	return &api.Problem{Code: "forbidden", Detail: "this node does not know the name " + host[:min(len(host), maxShownOrigin)] +
+		" as its own, and any site could point its name at this address: use the node's address, turn authentication on, " +
+		"or add the name's origin to the setting cors_origins (--cors-origins)"}
+}
 
 // checkOrigin refuses cross-origin requests that aren't allowed. Clients other than browsers send
 // neither Origin nor Sec-Fetch-Site, and always pass.
@@ -125,8 +144,13 @@ func (o *origins) own(host string) bool {
 	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
 		return true
 	}
+	return o.names[hostName(host)]
+}
+
+// hostName removes the port from a host that is no IPv6 address.
+func hostName(host string) string {
 	name, _, _ := strings.Cut(host, ":")
-	return o.names[strings.ToLower(name)]
+	return strings.ToLower(name)
 }
 
 // preflight answers a CORS preflight request.

@@ -127,3 +127,23 @@ func checkExposed(t testing.TB, head http.Header) {
 		}
 	}
 }
+
+// A page that has pointed its own name at 127.0.0.1 sends no Origin when it reads.
+func TestAnOpenNodeOnLoopbackAnswersOnlyToItsNames(t *testing.T) {
+	_, ln := startServer(t, &fakeCluster{}, func(c *Config) {
+		c.Loopback, c.Origins, c.Names = true, []string{"https://app.example.org"}, []string{"n1.example.org"}
+	})
+	c := clientOf(t, ln)
+	for host, want := range map[string]int{
+		"127.0.0.1:7400": 200, "[::1]:7400": 200, "LocalHost:7400": 200, "n1.example.org": 200, "app.example.org:8443": 200,
+		"foreign.example:7400": 403, "localhost.foreign.example": 403, "127.0.0.1.foreign.example:7400": 403,
+	} {
+		status, _, body := browse(t, c, "GET", "/v1/groups", host)
+		if status != want || want == 403 && !strings.Contains(body, "cors_origins") {
+			t.Errorf("%s: got %d %s, want %d", host, status, body, want)
+		}
+	}
+	if status, _, body := browse(t, c, "GET", "/healthz", "foreign.example"); status != 200 {
+		t.Errorf("a health check gets %d %s", status, body)
+	}
+}

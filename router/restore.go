@@ -152,7 +152,7 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 		return spec, from, rq.Require(callers.Administer, "")
 	}
 	// A fork reads the whole group, like an export.
-	if from != "" && s.cfg.Callers.Directory().On {
+	if from != "" && rq.Restricted() {
 		return spec, from, permitted(rq.Caller, callers.Administer, from)
 	}
 	return spec, from, nil

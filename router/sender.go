@@ -37,10 +37,11 @@ type viewer struct {
 	token     *callers.Token     // nil if the directory doesn't have it
 	role      string             // of its session
 	user      access.User        // of its session
+	bound     bool               // it has only the rights of its roles
 }
 
 func (rq *Request) viewer() viewer {
-	v := viewer{directory: rq.Directory, token: rq.Caller}
+	v := viewer{directory: rq.Directory, token: rq.Caller, bound: rq.Restricted()}
 	if rq.Caller != nil {
 		v.role, v.user = rq.Caller.Session.Role, rq.Caller.Session.User
 	}
@@ -49,14 +50,16 @@ func (rq *Request) viewer() viewer {
 
 // viewer has the present rights, because a stream outlasts those of its request.
 func (c *call) viewer() (v viewer) {
-	if v.directory = c.srv.cfg.Callers.Directory(); v.restricted() {
+	v.directory = c.srv.cfg.Callers.Directory()
+	v.bound = v.directory != nil && v.directory.Restricts(c.who)
+	if v.bound {
 		_, session := access.SplitTokenID(c.who.Token)
 		v.token, v.role, v.user = v.directory.Find(c.who), session.Role, session.User
 	}
 	return v
 }
 
-func (v viewer) restricted() bool { return v.directory != nil && v.directory.On }
+func (v viewer) restricted() bool { return v.bound }
 
 // sees reports whether the viewer may see and decide a transaction. cover is that of the same
 // document if the viewer has just sent it, and CoversNothing if the viewer has only the id.

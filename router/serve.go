@@ -92,6 +92,9 @@ func (s *Server) checkRequest(rq *Request) *api.Problem {
 	if p := s.checkOrigin(rq); p != nil {
 		return p
 	}
+	if p := s.checkHost(rq); p != nil {
+		return p
+	}
 	if p := s.identify(rq); p != nil && rq.method.Needs != Guest {
 		return p
 	}

@@ -1,13 +1,11 @@
 package router
 
 import (
-	"strings"
-
 	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
-// A task token is checked even while authentication is off. Otherwise a former holder would pass as
+// A task token is checked in every format, even while authentication is off. Otherwise a former holder would pass as
 // anybody, and its epoch would be compared with those of another group.
 
 // fromTask reports whether the credentials claim to be those of a task's holder.
@@ -15,8 +13,8 @@ func (c credentials) fromTask() bool {
 	if c.caller != nil {
 		return c.caller.IsTask()
 	}
-	_, token, _ := strings.Cut(c.authorization, " ")
-	return callers.IsTaskToken(strings.TrimSpace(token)) || callers.IsTaskToken(c.inAddress)
+	token, _ := c.bearer()
+	return callers.IsTaskToken(token) || callers.IsTaskToken(c.inAddress)
 }
 
 // confineTask keeps a task's holder within its group. It refuses the reads of a former holder, but

@@ -70,8 +70,8 @@ func NewJudge(t *Table, s *program.Compiled, env *lang.Env, byRule bool) *Judge 
 // For reports whether the judge was created for this schema.
 func (j *Judge) For(s *program.Compiled) bool { return j.schema == s }
 
-// On reports whether callers must be authenticated.
-func (j *Judge) On() bool { return j.table.On }
+// On reports whether the table holds any caller to its roles.
+func (j *Judge) On() bool { return j.table.On || j.table.BindsTokens }
 
 // Find returns the caller with a token.
 func (j *Judge) Find(who Who) (Caller, bool) {
@@ -154,7 +154,7 @@ func (j *Judge) passFor(rq *Request, c Caller) *Pass {
 // Admit checks a request before it is executed. If it returns an abort, only that is
 // recorded.
 func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
-	if !j.table.On {
+	if !j.table.Restricts(rq.Who) {
 		return &Pass{}, nil
 	}
 	if rq.Name == "" {
@@ -191,7 +191,7 @@ func free(roles []string) bool {
 
 // Free reports whether the caller has all permissions at a time.
 func (j *Judge) Free(who Who, nowMillis int64) bool {
-	if !j.table.On {
+	if !j.table.Restricts(who) {
 		return true
 	}
 	c, ok := j.Find(who)

@@ -196,7 +196,7 @@ func (j *Judge) LooksUpAmong(who Who, tables []*schema.Table) *schema.Table {
 		for _, rule := range r.write {
 			limits := func(t *schema.Table) bool { return t.Name == rule.name && !gateOf(list, t.Name).writeAll }
 			at := slices.IndexFunc(tables, func(t *schema.Table) bool { return slices.Contains(rule.lookedUp, t) })
-			if at >= 0 && j.table.On && slices.ContainsFunc(tables, limits) {
+			if at >= 0 && j.table.Restricts(who) && slices.ContainsFunc(tables, limits) {
 				return tables[at]
 			}
 		}

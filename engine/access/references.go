@@ -250,7 +250,7 @@ func (j *Judge) NamesTable(who Who, table string) bool {
 // role may, because its author judged the tables by the columns that they have now.
 func (j *Judge) SeesDropped(who Who) bool {
 	roles := j.table.RolesOf(who)
-	return !j.table.On || free(roles) || slices.Contains(roles, Reader)
+	return !j.table.Restricts(who) || free(roles) || slices.Contains(roles, Reader)
 }
 
 // Why explains rules of a caller's roles that permit nothing, as an addition to a refusal.

@@ -16,7 +16,7 @@ import (
 // with these rights however the caller's token and roles change. The stored form has the caller's
 // name and token, and a Table with only this caller.
 func (j *Judge) Sender(who Who) string {
-	own := Table{On: j.table.On}
+	own := Table{On: j.table.Restricts(who)}
 	id, _ := SplitTokenID(who.Token)
 	if c, known := j.Find(Who{Name: TokenName(who.Name), Token: id}); known {
 		own.Callers = []Caller{c}
@@ -100,8 +100,8 @@ func IsSender(stored string) bool {
 	if d.Failed() {
 		return false
 	}
-	_, err = Decode(d.Rest())
-	return err == nil
+	t, err := Decode(d.Rest())
+	return err == nil && !t.BindsTokens // Sender never writes that mode
 }
 
 // Senders judges the senders of delayed calls. Many share a role, so it keeps the compiled ones, which

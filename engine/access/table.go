@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 
 	"lockstep/engine/record"
 )
@@ -12,9 +13,25 @@ import (
 // Table is the access table of a group: the part of the catalog that says who may do what
 // in it, at one revision.
 type Table struct {
-	On      bool     // callers must be authenticated; otherwise everybody may do everything
+	On bool // callers must be authenticated; otherwise a request without a caller may do everything
+	// BindsTokens holds callers to their roles although On is false. Nodes set it from format 10 on.
+	BindsTokens bool
+
 	Callers []Caller // the callers with a role in this group, in byte order of their ids
 	Roles   []string // the documents of users' roles that they have, in byte order of their names
+}
+
+// Restricts reports whether a caller has only the rights of its roles.
+func (t *Table) Restricts(who Who) bool {
+	return t.On || t.BindsTokens && who.Name != "" && !who.IsRecovery()
+}
+
+// RecoverySuffix ends the id of a node's recovery token. No table has that token.
+const RecoverySuffix = "_recovery"
+
+// IsRecovery reports whether the caller has a node's recovery token.
+func (w Who) IsRecovery() bool {
+	return strings.HasSuffix(w.Token, RecoverySuffix) && !strings.Contains(w.Token, "/")
 }
 
 // Caller is the owner of a token or a certificate, or a task in one of its roles.
@@ -34,19 +51,28 @@ var ErrLater = errors.New("the access table was written by a newer version; upgr
 
 // tableVersion is the first byte of an encoded table:
 //
-//	table  = 1:1 on:1 callers:count caller* roles:count role*
+//	table  = 1:1 mode:1 callers:count caller* roles:count role*
 //	caller = id name expires_ms roles:count name*
 //
 // Integers are varints. Texts are preceded by their length.
 const tableVersion = 1
 
+// The modes of an encoded table.
+const (
+	modeOpen byte = iota
+	modeOn
+	modeBindsTokens
+)
+
 // Append appends the encoded table. Equal tables have equal bytes.
 func (t *Table) Append(dst []byte) []byte {
-	on := byte(0)
+	mode := modeOpen
 	if t.On {
-		on = 1
+		mode = modeOn
+	} else if t.BindsTokens {
+		mode = modeBindsTokens
 	}
-	dst = binary.AppendUvarint(append(dst, tableVersion, on), uint64(len(t.Callers)))
+	dst = binary.AppendUvarint(append(dst, tableVersion, mode), uint64(len(t.Callers)))
 	for i := range t.Callers {
 		c := &t.Callers[i]
 		dst = record.AppendTexts(dst, c.ID, c.Name)
@@ -67,11 +93,11 @@ func Decode(src []byte) (*Table, error) {
 	if len(src) > 0 && src[0] > tableVersion {
 		return nil, ErrLater
 	}
-	if len(src) < 2 || src[0] != tableVersion || src[1] > 1 {
+	if len(src) < 2 || src[0] != tableVersion || src[1] > modeBindsTokens {
 		return nil, fmt.Errorf("%w: its head", ErrCorrupt)
 	}
 	d := record.NewStrictDecoder(src[2:])
-	t := &Table{On: src[1] == 1}
+	t := &Table{On: src[1] == modeOn, BindsTokens: src[1] == modeBindsTokens}
 	// Only the size limits the callers. Tasks add to the tokens, and each of their holders may have another role.
 	for n := d.UpTo(MaxTableBytes); n > 0 && !d.Failed(); n-- {
 		c := Caller{ID: d.TextUpTo(MaxNameBytes), Name: d.TextUpTo(MaxNameBytes)}

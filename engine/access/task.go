@@ -47,7 +47,7 @@ func SplitHolderID(text string) (id string, epoch uint64) {
 // Lacks reports whether the table refuses everything of a caller, because it doesn't have its token.
 // A nil table refuses nothing.
 func (t *Table) Lacks(who Who) bool {
-	if t == nil || !t.On {
+	if t == nil || !t.Restricts(who) {
 		return false
 	}
 	_, known := t.find(who)

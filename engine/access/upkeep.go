@@ -155,7 +155,7 @@ func (g *guarded) checkSkip(t *schema.Table, column int, to int64, remedy string
 // who may forget any call can displace a private one. AdmitDelayed checks callers with fewer rights.
 func (j *Judge) AdmitDisplacing(who Who, pending *program.Call) *program.Abort {
 	at, known := j.schema.Procedure(pending.Procedure)
-	if !j.upkeep || !j.table.On || !known || !j.schema.Procs[at].Private ||
+	if !j.upkeep || !j.table.Restricts(who) || !known || !j.schema.Procs[at].Private ||
 		slices.ContainsFunc(j.table.RolesOf(who), func(r string) bool { return r == Admin || r == Operator }) {
 		return nil
 	}

@@ -12,7 +12,10 @@ import (
 
 // Directory has the cluster's tokens and roles.
 type Directory struct {
-	On     bool    // authentication is on; otherwise everybody may do everything
+	On bool // authentication is on; otherwise a request without a token may do everything
+	// BindsTokens holds tokens to their roles even while authentication is off. It needs format 10.
+	BindsTokens bool
+
 	Tokens []Token // by name, then id
 	Roles  []Role  // user-defined, by name
 
@@ -67,6 +70,20 @@ func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
 	return d
 }
 
+// Restricts reports whether a caller has only the rights of its roles.
+func (d *Directory) Restricts(who access.Who) bool {
+	mode := access.Table{On: d.On, BindsTokens: d.BindsTokens}
+	return mode.Restricts(who)
+}
+
+// RestrictsToken is Restricts for a token, which is nil if a request has none.
+func (d *Directory) RestrictsToken(t *Token) bool { return d.On || d.Restricts(t.Who()) }
+
+// NeedsTables reports whether the groups' logs need their access tables, because they have somebody to restrict.
+func (d *Directory) NeedsTables() bool {
+	return d.On || d.BindsTokens && len(d.Tokens)+len(d.tasks) > 0
+}
+
 // Role finds a user-defined role.
 func (d *Directory) Role(name string) (Role, bool) {
 	i, ok := slices.BinarySearchFunc(d.Roles, name, func(r Role, name string) int { return strings.Compare(r.Name, name) })
@@ -78,7 +95,7 @@ func (d *Directory) Role(name string) (Role, bool) {
 
 // Table returns a group's access table: the callers with roles in it, and those roles' documents.
 func (d *Directory) Table(group string) access.Table {
-	t := access.Table{On: d.On}
+	t := access.Table{On: d.On, BindsTokens: d.BindsTokens}
 	used := map[string]bool{}
 	add := func(token *Token) {
 		c := access.Caller{ID: token.ID, Name: token.Name, ExpiresMillis: token.Expires}

@@ -93,7 +93,11 @@ func (d *Directory) CheckRole(t Task) error {
 func (d *Directory) CommandWarnings(t Task) []string {
 	const lockedOut = "authentication is on, and the task has no access to its group: "
 	switch err := d.CheckRole(t); {
-	case !d.On || err == nil:
+	case err == nil:
+		return nil
+	case !d.On && d.BindsTokens && t.Role != "":
+		return []string{"the task's command doesn't start yet: " + err.Error()}
+	case !d.On:
 		return nil
 	case t.Role == "":
 		return []string{lockedOut + "its command gets no token: give the task a role"}

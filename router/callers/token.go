@@ -176,6 +176,9 @@ func (d *Directory) Certificate(name string, now time.Time) (*Token, error) {
 
 // Find finds a caller that another node has identified.
 func (d *Directory) Find(who access.Who) *Token {
+	if who.IsRecovery() { // only its own node knows the secret, and nodes trust each other
+		return RecoveryToken(who)
+	}
 	if t := d.ByID(who.Token); t != nil && access.UserCaller(t.Name, t.Session.User.Name) == who.Name {
 		return t
 	}

@@ -10,10 +10,10 @@ import (
 
 // SessionOptions limit a session.
 type SessionOptions struct {
-	Role    string        // the session has only this role's rights; empty: all the caller's rights
+	Role    string        // the session has only this role's rights; required
 	Expires time.Duration // how long it is valid, at most 12 hours; 0: 10 minutes
 
-	User *SessionUser // needs a Role
+	User *SessionUser
 }
 
 // SessionUser is whom a session stands for. Roles and procedures see it as caller.user and caller.claims.

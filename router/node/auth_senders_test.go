@@ -293,7 +293,7 @@ func TestAHoldEndsWhenItsTokenExpires(t *testing.T) {
 	root, bob := m.grant("", "root", "admin"), m.grant("", "bob", "own")
 	m.expecter(root)("PUT", "/v1/auth", `{"enabled": true}`, 200)
 	m.expecter(ann.Token)("POST", cardTransactions, holdCard(1, "ann"), 202)
-	m.expecter(m.session(bob, `{"expires": "2m"}`))("POST", cardTransactions, holdCard(2, "bob"), 202)
+	m.expecter(m.session(bob, `{"role": "own", "expires": "2m"}`))("POST", cardTransactions, holdCard(2, "bob"), 202)
 
 	clock.off.Store(int64(3 * time.Minute)) // the holds last five
 	awaits(t, "ann's hold ends", func() bool {

@@ -23,7 +23,7 @@ func TestSlowSessions(t *testing.T) {
 	n1.enableAuthentication(admin)
 	n1.answers(admin, "PUT", "/v1/roles/own", `{"role": "own", "write": [{"table": "accounts", "when": "row.owner == caller.name"}]}`, 201)
 	app := n1.grant(admin, "app", "writer@bank")
-	reader, own, all := n1.session(app, `{"role": "reader"}`), n1.session(app, `{"role": "own"}`), n1.session(app, "")
+	reader, own, all := n1.session(app, `{"role": "reader"}`), n1.session(app, `{"role": "own"}`), n1.session(app, `{"role": "writer"}`)
 	set := func(id string) string {
 		return `{"steps": [{"update": {"table": "accounts", "key": ["'` + id + `'"], "set": {"balance": "500"}}}]}`
 	}
@@ -44,10 +44,11 @@ func TestSlowSessions(t *testing.T) {
 		m.answers("", "GET", bank+"/changes?follow=false&access_token="+app, "", 401, "only a session token")
 		m.answers("", "GET", bank+"/tables/accounts/rows?access_token="+reader, "", 401, "unauthenticated")
 	}
-	n1.answers(n1.session(admin, "{}"), "POST", "/v1/auth/tokens", `{"name": "lasting", "roles": ["admin"]}`, 403, "can't create tokens")
+	n1.answers(n1.session(admin, `{"role": "admin"}`), "POST", "/v1/auth/tokens", `{"name": "lasting", "roles": ["admin"]}`, 403, "can't create tokens")
 	n1.answers(app, "POST", "/v1/auth/session", `{"role": "admin"}`, 403, "needs that role itself")
 	n1.answers(app, "POST", "/v1/auth/session", `{"role": "raeder"}`, 422, "there is no role")
-	n1.answers(app, "POST", "/v1/auth/session", `{"expires": "13h"}`, 422, "1s to 12h")
+	n1.answers(app, "POST", "/v1/auth/session", `{"role": "reader", "expires": "13h"}`, 422, "1s to 12h")
+	n1.answers(admin, "POST", "/v1/auth/session", "{}", 422, "must name its role")
 
 	// An open feed ends with its session.
 	short := n4.session(app, `{"role": "reader", "expires": "3s"}`)
@@ -70,7 +71,7 @@ func TestSlowSessions(t *testing.T) {
 func TestSessionsNeedTheirFormat(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 0, func(cfg *node.Config) { node.KnowFormat(cfg, 5) })[0]
-	if status, text := m.as(m.grant("", "app", "writer"), "POST", "/v1/auth/session", "{}"); status != 422 || !strings.Contains(text, "lockstep cluster format 6") {
+	if status, text := m.as(m.grant("", "app", "writer"), "POST", "/v1/auth/session", `{"role": "reader"}`); status != 422 || !strings.Contains(text, "lockstep cluster format 6") {
 		t.Errorf("got %d %s", status, text)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"lockstep/router/node/admin"
 	"lockstep/router/node/backup"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/config"
 	"lockstep/router/node/export"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
@@ -160,6 +161,7 @@ func (n *Node) newRouter() error {
 	cfg.Tick, cfg.Election = profile.Tick, time.Duration(2*profile.ElectionTicks)*profile.Tick
 	host, _, _ := net.SplitHostPort(own.HTTP) // Validate has checked it
 	cfg.Origins, cfg.Names = own.CORSOrigins, []string{host}
+	cfg.Loopback = !config.Exposed(own.HTTPListener().Addr)
 	if n.traces, err = traces.Open(n.self.Ctx, traces.Config{Node: own.Name, Version: version.String(), Endpoint: own.Traces, Log: n.self.Log}); err != nil {
 		n.self.Log.Warn("the settings for traces are wrong; the node starts anyway", "tracing", n.traces != nil, "error", err)
 	}

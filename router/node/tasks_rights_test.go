@@ -59,7 +59,7 @@ func TestOnlyAdminsDefinePrivilegedTasks(t *testing.T) {
 	}
 	m.answers("", "PUT", path, plain, 401)
 	m.answers(m.grant(admin, "local", "admin@bank"), "GET", "/v1/audit", "", 403, "the role admin in the whole cluster")
-	_, session, _ := strings.Cut(m.answers(admin, "POST", "/v1/auth/session", `{}`, 200), `"token":"`)
+	_, session, _ := strings.Cut(m.answers(admin, "POST", "/v1/auth/session", `{"role": "admin"}`, 200), `"token":"`)
 	session, _, _ = strings.Cut(session, `"`)
 	m.answers(session, "PUT", path, env, 403, "the caller's own token")
 	m.answers(admin, "PUT", path, env, 200, `"env"`)

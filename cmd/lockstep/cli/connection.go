@@ -32,6 +32,8 @@ type Connection struct {
 	hurried          bool
 	// Follows makes the client say on standard error that it waits through an outage.
 	Follows bool
+	// WithoutToken makes new clients send no token, whatever was given.
+	WithoutToken bool
 	// TypedExpressions is as in client.Config.
 	TypedExpressions bool
 
@@ -126,6 +128,9 @@ func (c *Connection) Client() (*client.Client, error) {
 	}
 	if cfg.Token, lendsToken, err = c.token(used); err != nil {
 		return nil, err
+	}
+	if c.WithoutToken {
+		cfg.Token = ""
 	}
 	if lendsCert || lendsToken {
 		cfg.MayFetch = used.mayFetch(cfg.TLS != nil)

@@ -27,7 +27,7 @@ export function rights(page, given, state) {
     let r = await about(group ?? groups[0]).finally(() => offerChoices(where, groups.map(g => [g, g]), group ?? groups[0]));
     if (!group && r.groups.length && !r.groups.includes(r.group)) r = await about(r.groups[0]);
     where.value = group ??= r.group;
-    return [!auth.enabled && h("p", { class: "warning" }, "Authentication is off, so everybody may do everything. This is what applies once it is on."), shown(r)];
+    return [!auth.enabled && h("p", { class: "warning" }, "Authentication is off, so a request without a token may do everything. This is what a token may do."), shown(r)];
   }, needs("Only admins of the whole cluster may ask this. The page Access shows your own roles."));
   form.addEventListener("change", e => {
     [subject, group] = [who.value, e.target === where ? where.value : null];

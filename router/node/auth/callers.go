@@ -49,7 +49,7 @@ func (au *Authority) changeCallersIn(ctx context.Context, patterns []string, dec
 // RequireCallers turns authentication on or off. Only a caller that could turn it off again may
 // turn it on.
 func (au *Authority) RequireCallers(ctx context.Context, required bool, by *callers.Token) (api.CallersResult, error) {
-	if required && (!by.May(callers.Administer, "") || by.ID == au.recovery.token.ID) {
+	if required && (!by.May(callers.Administer, "") || by.Who().IsRecovery()) {
 		return api.CallersResult{}, &api.Problem{Code: "invalid", Detail: "only an admin can turn authentication on, or nobody could turn it off: " +
 			"send an admin's token with this request; lockstep auth enable creates one in the same step"}
 	}
@@ -180,7 +180,8 @@ func (au *Authority) RevokeCaller(ctx context.Context, name string) (api.Callers
 			return nil, &api.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no token with the name or id %q", name)}
 		}
 		left := slices.DeleteFunc(slices.Clone(d.Tokens), func(t callers.Token) bool { return slices.Contains(ids, t.ID) })
-		if d.On && len(callers.NewDirectory(true, left, nil).Admins(au.Self.Clock.Now())) == 0 {
+		now := au.Self.Clock.Now()
+		if d.On && d.Admins(now) != nil && callers.NewDirectory(true, left, nil).Admins(now) == nil {
 			return nil, &api.Problem{Code: "invalid", Detail: "this is the last admin's token: create another admin first, or turn authentication off"}
 		}
 		return catalog.Call("revoke_callers", map[string]any{"ids": ids}), nil
@@ -201,7 +202,7 @@ func (au *Authority) awaitAccessTables(ctx context.Context, patterns []string) [
 
 // PendingGroups returns the groups that may still enforce earlier rights.
 func (au *Authority) PendingGroups() []string {
-	if !au.Catalog.Current().Directory().On {
+	if !au.Catalog.Current().Directory().NeedsTables() {
 		return nil
 	}
 	return au.pendingAmong([]string{access.All})
@@ -221,9 +222,10 @@ func (au *Authority) pendingAmong(patterns []string) (pending []string) {
 // hasAccessTable reports whether a replica of the group is known to have applied the catalog's access
 // table.
 func (au *Authority) hasAccessTable(cat *catalog.Catalog, g catalog.Group) bool {
-	table := cat.Directory().Table(g.Name)
+	d := cat.Directory()
+	table := d.Table(g.Name)
 	fingerprint := engine.AccessPrint(table.Append(nil))
-	follows := func(at, has uint64) bool { return has == fingerprint || at == 0 && !table.On }
+	follows := func(at, has uint64) bool { return has == fingerprint || at == 0 && !d.NeedsTables() }
 	if c := au.Replicas.Get(g.Name); c != nil && c.Shard == g.Shard && c.CaughtUp() {
 		if pos := c.State.Position(); follows(pos.Access, pos.AccessPrint) {
 			return true

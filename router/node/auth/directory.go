@@ -18,12 +18,6 @@ const authOnFile = "callers.known"
 // has full access anyway. The token changes at each start, and only this node accepts it.
 const recoveryFile = "recovery.token"
 
-// ownerToken is the caller that the token of recoveryFile stands for.
-type ownerToken struct {
-	hash  string
-	token callers.Token
-}
-
 // start loads the last known authentication setting and writes the recovery token.
 func (au *Authority) start() error {
 	switch _, err := os.Stat(filepath.Join(au.Dir.Path, authOnFile)); {
@@ -38,9 +32,8 @@ func (au *Authority) start() error {
 	if err := system.WriteFile(path, []byte(secret+"\n"), 0o600); err != nil {
 		return fmt.Errorf("write the recovery token: %w", err)
 	}
-	au.recovery = ownerToken{hash: hash, token: callers.Token{
-		ID: id, Name: "owner." + au.Self.Config.Name, Hash: hash, Grants: []callers.Grant{{Role: access.Admin, Group: access.All}}, Made: au.Self.Clock.Now().UTC(),
-	}}
+	au.recovery = callers.RecoveryToken(access.Who{Name: "owner." + au.Self.Config.Name, Token: id})
+	au.recovery.Hash, au.recovery.Made = hash, au.Self.Clock.Now().UTC()
 	return nil
 }
 
@@ -83,8 +76,8 @@ func (au *Authority) SaveEnabled(current bool) {
 
 // Identify returns the caller that a token belongs to.
 func (au *Authority) Identify(token string) (*callers.Token, error) {
-	if callers.IDOf(token) == au.recovery.token.ID && callers.Matches(token, au.recovery.hash) {
-		return &au.recovery.token, nil
+	if callers.IsRecovery(token) && callers.Matches(token, au.recovery.Hash) {
+		return au.recovery, nil
 	}
 	return au.Directory().Identify(token, au.Self.Clock.Now())
 }

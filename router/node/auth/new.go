@@ -23,10 +23,10 @@ const maxRecording = 256
 type Authority struct {
 	Deps
 
-	informed  atomic.Bool // this node knows the rights of callers
-	wasOn     atomic.Bool // the last known authentication setting
-	recovery  ownerToken
-	recording chan struct{} // one element for each action that waits for the audit log
+	informed  atomic.Bool    // this node knows the rights of callers
+	wasOn     atomic.Bool    // the last known authentication setting
+	recovery  *callers.Token // the caller that the token of recoveryFile stands for
+	recording chan struct{}  // one element for each action that waits for the audit log
 
 	signing chan struct{} // a lock for key that a request can give up waiting for
 	key     *signingKey

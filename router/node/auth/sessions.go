@@ -50,6 +50,10 @@ func (au *Authority) IssueSession(ctx context.Context, by *callers.Token, spec a
 	if err != nil {
 		return api.Session{}, err
 	}
+	if !au.Directory().RestrictsToken(t) {
+		return api.Session{}, &api.Problem{Code: "invalid", Detail: "no role applies while authentication is off: run lockstep auth enable; " +
+			upgrade.Refusal("sessions in an open cluster need", engine.FormatSafety)}
+	}
 	sign := signer.SignWithName
 	if au.Catalog.ClusterFormat() < engine.FormatTenants {
 		sign = signer.Sign // every node must accept the session
@@ -66,6 +70,8 @@ func sessionOf(d *callers.Directory, by *callers.Token, spec api.SessionSpec, no
 		return nil, &api.Problem{Code: "forbidden", Detail: "a task token can't issue sessions, because they would outlast its epoch"}
 	case d.ByID(by.ID) == nil:
 		return nil, &api.Problem{Code: "forbidden", Detail: "the recovery token can't issue sessions, because only its node knows it: use a token from lockstep token create"}
+	case spec.Role == "":
+		return nil, invalidCaller("/role", "a session must name its role, such as reader, or its holder would have all rights of "+by.Name)
 	}
 	lifetime := defaultSession
 	if spec.Expires != "" {
@@ -74,7 +80,7 @@ func sessionOf(d *callers.Directory, by *callers.Token, spec api.SessionSpec, no
 			return nil, invalidCaller("/expires", fmt.Sprintf("write a lifetime from 1s to %.0fh, such as 10m", maxSession.Hours()))
 		}
 	}
-	if _, custom := d.Role(spec.Role); spec.Role != "" && !custom && !slices.Contains(d.Builtins(), spec.Role) {
+	if _, custom := d.Role(spec.Role); !custom && !slices.Contains(d.Builtins(), spec.Role) {
 		return nil, invalidCaller("/role", fmt.Sprintf("there is no role %q; write one of %s or of your own roles, without a group: a session has the groups of its caller",
 			spec.Role, strings.Join(d.Builtins(), ", ")))
 	}
@@ -86,7 +92,7 @@ func sessionOf(d *callers.Directory, by *callers.Token, spec api.SessionSpec, no
 			"%s may not issue a session with the role %s: it needs that role itself, or one that includes it", by.Name, spec.Role)}
 	}
 	if spec.Inspect && !d.On {
-		return nil, invalidCaller("/inspect", "no role applies while authentication is off: run lockstep auth enable, or use lockstep schema test")
+		return nil, invalidCaller("/inspect", "inspections need the audit log, and so authentication: run lockstep auth enable, or use lockstep schema test")
 	}
 	var err error
 	if s.User, err = userOf(by, spec); err != nil {
@@ -108,8 +114,6 @@ func userOf(by *callers.Token, spec api.SessionSpec) (u access.User, err error) 
 		return u, invalidCaller("/user", "claims, limits and inspect belong to a user: name one")
 	case spec.User == nil:
 		return u, nil
-	case spec.Role == "":
-		return u, invalidCaller("/role", "a session with a user must name its role, or the user would have all rights of "+by.Name)
 	case !access.MayNameUsers(by.Name):
 		return u, invalidCaller("/user", fmt.Sprintf("the token %s can't name users: use one whose name has at most %d characters, and is not task", by.Name, access.MaxIssuerBytes))
 	}

@@ -33,7 +33,7 @@ func shownIssuers(t *testing.T, format uint32, tokens []callers.Token) (shown []
 	au.informed.Store(true)
 	au.key = &signingKey{Signer: signer, made: au.Self.Clock.Now()}
 	for _, token := range tokens {
-		session, err := au.IssueSession(t.Context(), d.ByID(token.ID), api.SessionSpec{})
+		session, err := au.IssueSession(t.Context(), d.ByID(token.ID), api.SessionSpec{Role: access.Writer})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,6 +29,7 @@ type callerRows struct {
 func (c *Catalog) buildDirectory() {
 	r := &c.callers
 	r.directory = callers.NewDirectory(r.on, r.tokens, r.roles).WithReserved(c.ReservedGroups()...)
+	r.directory.BindsTokens = c.Format >= engine.FormatSafety
 	r.directory.Restoring = c.Restore.Status == api.Restoring
 	r.directory.SessionKeys = r.keys
 }

@@ -21,7 +21,7 @@ func HomeOf(cat *Catalog, g Group) engine.Home {
 	}
 	home := engine.Home{Revision: after.Revision, Epoch: after.Epoch, Catalog: cat.Revision, KeyRetentionMillis: g.Settings().KeyRetention.Milliseconds()}
 	home.Pause = g.Origin != nil && g.Origin.Pause
-	if d := cat.Directory(); d.On {
+	if d := cat.Directory(); d.NeedsTables() {
 		if callers.IsReserved(g.Labels) { // the catalog may not have the group yet
 			d = d.WithReserved(g.Name)
 		}

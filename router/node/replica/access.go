@@ -123,7 +123,7 @@ func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {
 	if !guarded {
 		answer.Refusal = forgery(programOf(c.State.Compiled(), t))
 	}
-	if !c.set.Hooks.Directory().On {
+	if !c.set.Hooks.Directory().Restricts(who) {
 		return answer
 	}
 	// All nodes support callers by now, and a new group's log may get the access table before it gets

@@ -163,7 +163,7 @@ func (c *Replica) WatchReads() router.ReadWatch { return c.State.Watch() }
 func (c *Replica) viewFor(who access.Who, v *partition.View) *View {
 	shown := &View{View: v, queryBudget: c.set.Self.Config.QueryBudget, Who: who, group: c.Group, Directory: c.set.Hooks.Directory(), clock: c.set.Self.Clock, calls: c.calls}
 	shown.formerHolder = c.epochEnded(who)
-	if shown.Directory.On {
+	if shown.Directory.Restricts(who) {
 		shown.Rules = c.rulesFor(v.Compiled())
 	}
 	return shown

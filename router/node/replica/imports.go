@@ -56,7 +56,7 @@ func (v *View) Imports(table string) ([]program.Progress, *program.Refusal, erro
 		return nil, refusal, nil
 	}
 	caller := v.Who
-	if !v.Directory.On && v.Position().Access == 0 && !v.Who.IsTask() {
+	if !v.Directory.Restricts(v.Who) && v.Position().Access == 0 && !v.Who.IsTask() {
 		caller.Name = "" // transactions don't name their callers yet: see Judge
 	}
 	list, err := v.View.ImportsOf(table, caller)

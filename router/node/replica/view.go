@@ -27,7 +27,7 @@ type View struct {
 	Directory    *callers.Directory
 	clock        *clock.Clock
 	calls        *calls.Table
-	Rules        *Rules            // nil if authentication is off
+	Rules        *Rules            // nil if the caller may do everything
 	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
 	ownSchema    *program.Compiled // that earlier one, with the columns that hideDropped leaves out
 	narrowed     *narrowedSchema   // nil unless hideDropped has applied one

@@ -64,7 +64,7 @@ func keyRetention(cat *catalog.Catalog, c *replica.Replica) (millis int64, ok bo
 }
 
 // propagateAccess copies the access table from the catalog to the group's log, if it differs. It
-// writes nothing if authentication was never on, so that older versions can still read the log.
+// writes nothing while there was never anybody to restrict, so that older versions can still read the log.
 func (sup *Supervisor) propagateAccess(c *replica.Replica) {
 	cat, has := sup.Catalog.Current(), c.State.Position()
 	if seen := (accessVersion{cat.Revision, has.AccessPrint, cat.Format}); replica.Local[groupState](c).accessVersion.Load() == seen {
@@ -99,7 +99,7 @@ func (sup *Supervisor) propagateAccess(c *replica.Replica) {
 func changedAccessTable(cat *catalog.Catalog, c *replica.Replica, has *engine.Position) []byte {
 	row, ok := cat.Group(c.Group)
 	d := cat.Directory()
-	if !ok || row.Shard != c.Shard || has.Access == 0 && !d.On {
+	if !ok || row.Shard != c.Shard || has.Access == 0 && !d.NeedsTables() {
 		return nil
 	}
 	table := d.Table(c.Group)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/engine"
+	"lockstep/engine/access"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/internal/upgrade"
@@ -15,15 +16,15 @@ import (
 // An admin of one group is not enough: a deployed program can read the node's recovery token, and
 // the node's secrets belong to no group.
 func mayDefine(cat *catalog.Catalog, put api.TaskPut, open bool) error {
-	d, on := put.Definition, cat.Directory().On
+	d, on, restricted := put.Definition, cat.Directory().On, restricts(cat, put.By)
 	refuse := func(code, detail string) error {
 		return &api.Problem{Code: code, Group: d.Group, Detail: detail}
 	}
 	switch {
 	case !d.Privileged():
-	case on && !put.By.Admin:
+	case restricted && !put.By.Admin:
 		return refuse("forbidden", api.TaskNeedsAdmin)
-	case on && put.By.Session:
+	case restricted && put.By.Session:
 		return refuse("forbidden", "a session can't define a task with a role, env, secrets or a program, which would outlast it: use the caller's own token")
 	case cat.Format < engine.FormatGuards:
 		return refuse("invalid", upgrade.Refusal("a task's role, env, secrets and program need", engine.FormatGuards))
@@ -33,10 +34,15 @@ func mayDefine(cat *catalog.Catalog, put api.TaskPut, open bool) error {
 	return mayReplace(cat, put.Name, put.By)
 }
 
+// restricts reports whether an author has only the rights of its roles.
+func restricts(cat *catalog.Catalog, by api.TaskAuthor) bool {
+	return cat.Directory().Restricts(access.Who{Name: by.Name, Token: by.Token})
+}
+
 // mayReplace returns why a caller must not change or delete a stored task.
 func mayReplace(cat *catalog.Catalog, name string, by api.TaskAuthor) error {
 	row, ok := cat.Task(name)
-	if !ok || by.Admin || !cat.Directory().On {
+	if !ok || by.Admin || !restricts(cat, by) {
 		return nil
 	}
 	if !slices.ContainsFunc(row.Versions(), func(v catalog.TaskVersion) bool { return v.Definition.Privileged() }) {

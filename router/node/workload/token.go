@@ -54,7 +54,7 @@ func (wl *Runner) token(h *tasks.Held) (string, error) {
 		return "", wl.tokenPending("the task was deleted")
 	}
 	d, task := cat.Directory(), cat.TaskCaller(row, h.Definition.Role)
-	if err := d.CheckRole(task); err != nil && d.On {
+	if err := d.CheckRole(task); err != nil && (d.On || d.BindsTokens) {
 		if h.OnTrial {
 			return "", err
 		}
@@ -83,7 +83,8 @@ func (wl *Runner) accepts(group string, who access.Who) bool {
 	}
 	defer v.Close()
 	lacks, err := v.Lacks(who)
-	return err == nil && !lacks && v.Position().Format >= engine.FormatGuards
+	awaitsTable := v.Position().Access == 0 && wl.Catalog.Current().Directory().Restricts(who)
+	return err == nil && !lacks && !awaitsTable && v.Position().Format >= engine.FormatGuards
 }
 
 // tokenPending makes the runner ask again soon.

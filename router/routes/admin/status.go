@@ -68,7 +68,7 @@ func hideTasks(rq *router.Request, n *api.NodeFacts) {
 
 // visibleGroups removes the groups in which the caller has no role.
 func visibleGroups(rq *router.Request, groups []api.GroupStatus) []api.GroupStatus {
-	if rq.Directory == nil || !rq.Directory.On {
+	if !rq.Restricted() {
 		return groups
 	}
 	seen := []api.GroupStatus{}
@@ -83,7 +83,7 @@ func visibleGroups(rq *router.Request, groups []api.GroupStatus) []api.GroupStat
 // listInDoubt lists the groups' transactions in doubt, oldest first. Keys are data, so only a
 // group's administrators see them. Owners are for those who may list the coordinator's holds.
 func listInDoubt(rq *router.Request, groups []api.GroupStatus) (all []api.InDoubt) {
-	restricted := rq.Directory != nil && rq.Directory.On
+	restricted := rq.Restricted()
 	for i := range groups {
 		for _, d := range groups[i].InDoubt {
 			if restricted && !rq.Caller.May(callers.Administer, d.Group) {
@@ -102,7 +102,7 @@ func listInDoubt(rq *router.Request, groups []api.GroupStatus) (all []api.InDoub
 // hideOutput removes the output of tasks whose logs the caller may not read. Output may contain
 // secrets, and status needs only the right to view.
 func hideOutput(rq *router.Request, troubles []api.Trouble) {
-	if rq.Directory == nil || !rq.Directory.On {
+	if !rq.Restricted() {
 		return
 	}
 	for i := range troubles {

@@ -19,8 +19,8 @@ import (
 
 func authCommand(a *cli.App) *cobra.Command {
 	c := a.ParentCommand("auth", "Turn authentication on or off", authEnable(a), authDisable(a), authStatus(a))
-	c.Long = `While authentication is off, anyone who can reach the cluster may do everything. Once it
-is on, unknown callers are rejected, and the others may do what their roles allow.
+	c.Long = `While authentication is off, a request without a token may do everything. Once it is on,
+such a request is refused. A token always has only the rights of its roles.
 
 If the last admin's token is lost, use the file recovery.token in a node's data folder.
 Only its owner can read it, and that node accepts it as an admin token. On its machine:

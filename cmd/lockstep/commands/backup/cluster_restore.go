@@ -16,7 +16,6 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
-	"lockstep/router/callers"
 	"lockstep/router/client"
 	"lockstep/router/node/backup"
 	"lockstep/router/node/catalog"
@@ -62,13 +61,15 @@ consumers and deployed programs.
 The command checks all files and shows its plan before it changes anything. If it is
 interrupted, repeat it.
 
-If the original had authentication, it is turned on before any row arrives. Give the token
-of one of the original's admins, or the command creates and prints a new one. Revocations
-after the point stay in force, as far as the files know them.
+Give --token-file with the file recovery.token of a new node, or a token of the new
+cluster's admin. Authentication stays on. In an open cluster, it is turned on before any row
+arrives if the original had it. If no admin would be left, the command creates one and
+prints its token. Revocations after the point stay in force, as far as the files know them.
 
 The cluster then takes requests, but runs no tasks, push, timers, mirrors or backups until
 lockstep cluster resume. So you can rehearse this beside the original.`,
 		Example: `  lockstep cluster restore vault --plan
+  lockstep cluster restore vault --token-file /var/lib/lockstep/recovery.token
   lockstep cluster restore s3://vault/bank --identity backup.key --at 2026-01-31T12:00:00Z`,
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) (err error) {
@@ -126,8 +127,13 @@ lockstep cluster resume. So you can rehearse this beside the original.`,
 // prepare makes the plan, and checks the files. An interrupted restore keeps its point.
 func (r *restoreRun) prepare(set *clusterbackup.Set, at time.Time) (now api.ClusterRestore, err error) {
 	ctx := r.cmd.Context()
+	guarded, err := r.chooseCaller()
+	if err != nil {
+		return now, err
+	}
 	if now, err = ask[api.ClusterRestore](r.cmd, r.conn, r.cl.ClusterRestore); client.HasCode(err, "unauthenticated") {
-		return now, fmt.Errorf("%w; to continue a restore, give the token that it has printed, or that of one of the original's admins", err)
+		return now, fmt.Errorf("%w; give --token-file DATA/recovery.token of a new node; "+
+			"or, to continue a restore, give the token that it has printed, or that of one of the original's admins", err)
 	} else if err != nil {
 		return now, err
 	}
@@ -157,6 +163,10 @@ func (r *restoreRun) prepare(set *clusterbackup.Set, at time.Time) (now api.Clus
 	}
 	if err := r.keepRevocations(now); err != nil {
 		return now, err
+	}
+	if guarded && !r.plan.Authentication {
+		r.plan.Authentication = true
+		r.plan.note("The original had no authentication, and this cluster keeps it on. Give the applications tokens, and the tasks roles.")
 	}
 	var names []string
 	for _, n := range status.Nodes {
@@ -264,51 +274,6 @@ func (r *restoreRun) store(table string) error {
 		}
 		rows = rows[n:]
 	}
-	return nil
-}
-
-// requireCallers turns authentication on. It first creates an admin, unless the caller is one by now.
-func (r *restoreRun) requireCallers() error {
-	ctx, cancel := r.conn.Context(r.cmd)
-	defer cancel()
-	auth, err := command.Decode[struct {
-		Enabled bool
-		Caller  struct {
-			Name  string
-			Roles []string
-		}
-	}](r.cl.Authentication(ctx))
-	if err != nil || auth.Enabled {
-		return err
-	}
-	// A node's recovery token can't turn it on.
-	if strings.HasPrefix(auth.Caller.Name, "owner.") || !slices.ContainsFunc(auth.Caller.Roles, func(role string) bool {
-		g, err := callers.ParseGrant(role)
-		return err == nil && (&callers.Token{Grants: []callers.Grant{g}}).May(callers.Administer, "")
-	}) {
-		if err := r.becomeNewAdmin(ctx); err != nil {
-			return err
-		}
-	}
-	_, err = r.cl.RequireCallers(ctx, true)
-	return err
-}
-
-// becomeNewAdmin creates an admin, prints its token, and goes on with it.
-func (r *restoreRun) becomeNewAdmin(ctx context.Context) error {
-	made, err := command.Decode[api.NewCaller](r.cl.AddCaller(ctx, client.NewCaller{Name: "restore", Roles: []string{"admin"}}))
-	if err != nil {
-		return err
-	}
-	r.plan.Token, r.conn.Token = made.Token, made.Token
-	_ = r.cmd.Flags().Set("token-file", "") // the flag exists, and takes any text
-	fmt.Fprintf(r.app.Err, "\nThis is the token of a new admin, restore. It is not shown again:\n  export LOCKSTEP_TOKEN=%s\n", made.Token)
-	cl, err := r.conn.Client()
-	if err != nil {
-		return err
-	}
-	r.cl.Close()
-	r.cl = cl
 	return nil
 }
 

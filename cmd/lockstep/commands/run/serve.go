@@ -18,6 +18,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/cmd/lockstep/settings"
+	"lockstep/router/callers"
 	"lockstep/router/node"
 	"lockstep/router/node/config"
 	"lockstep/txlog/loglimit"
@@ -185,12 +186,21 @@ func stopNode(n *node.Node, timeout time.Duration) error {
 	}
 }
 
+// withoutTokens removes tokens from the lines of a log. A handler writes each line in one piece.
+type withoutTokens struct{ io.Writer }
+
+func (w withoutTokens) Write(line []byte) (int, error) {
+	_, err := io.WriteString(w.Writer, callers.Redact(string(line)))
+	return len(line), err
+}
+
 func newLog(w io.Writer, cfg settings.Config, debug *debugServer) *slog.Logger {
 	debug.level.Set(cfg.LogLevel)
 	options := &slog.HandlerOptions{Level: &debug.level}
 	if cfg.Debug != "" {
 		w = io.MultiWriter(w, &debug.recent)
 	}
+	w = withoutTokens{w}
 	var format slog.Handler = slog.NewTextHandler(w, options)
 	if cfg.LogFormat == "json" {
 		format = slog.NewJSONHandler(w, options)
