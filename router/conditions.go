@@ -127,7 +127,8 @@ func (rq *Request) guard(h *fasthttp.RequestHeader) {
 }
 
 func (rq *Request) guarded() bool {
-	return rq.has(guardsSchema) && (rq.Precondition.None || rq.HTTP.QueryArgs().Has("drops") || rq.HTTP.QueryArgs().Has("breaks"))
+	refuses := func(harm string) bool { return api.Consent(rq.Text(harm)) == api.ConsentRefuse }
+	return rq.has(guardsSchema) && (rq.Precondition.None || refuses("drops") || refuses("breaks"))
 }
 
 // unguarded returns the problem to report if an older version refused a guarded request, or nil.

@@ -92,13 +92,14 @@ func TestRelayedSchemasAreGuarded(t *testing.T) {
 		guarded              bool
 	}{
 		{"", "If-Match", `"2"`, 200, 2, false},
+		{"?drops=allow", "If-Match", `"2"`, 200, 2, false},
 		{"?drops=refuse", "If-Match", `"2"`, 200, 2, true},
 		{"?drops=refuse", "Lockstep-If-Match", `"9"`, 200, 0, true},
 		{"", "If-None-Match", "*", 412, 0, true},
 	} {
 		got = api.SchemaPut{}
 		status, _, body := send(t, c, "PUT", "/v1/groups/bank/schema"+one.query, "{}", one.header, one.value)
-		if status != one.status || got.IfMatch != one.match || got.RefuseDrops != (one.query != "") {
+		if status != one.status || got.IfMatch != one.match || string(got.Drops) != strings.TrimPrefix(one.query, "?drops=") {
 			t.Errorf("%+v: %d %s, and the other node has %+v", one, status, body, got)
 		}
 		if guarded := strings.Contains(string(w.seen), "\r\nIf-Match: \"0\"\r\n"); guarded != one.guarded {

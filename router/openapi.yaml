@@ -615,8 +615,8 @@ paths:
         - {name: language, in: query, schema: {type: integer, format: int64, minimum: 1}, description: The language version to switch to}
         - {name: update_time_zones, in: query, schema: {type: boolean, default: false}, description: Replace the stored rules of time zones where the node has newer ones}
         - {name: Content-Disposition, in: header, schema: {type: string}, description: 'Names a single file in errors and aborts: `inline; filename=schema.yaml`'}
-        - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, a change that drops or deletes data fails with drops_data. By default tables and columns are dropped, and can be restored for a day'}
-        - {name: breaks, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, a change whose plan has dependants fails with breaks_dependants'}
+        - {name: drops, in: query, schema: {type: string, enum: [allow, refuse]}, description: 'Without allow, a change that drops, deletes or converts data fails with drops_data. With refuse, a dry run fails too'}
+        - {name: breaks, in: query, schema: {type: string, enum: [allow, refuse]}, description: 'Without allow, a change whose plan has dependants fails with breaks_dependants, unless they only read the data that drops=allow gives up. With refuse, those count too, and a dry run fails too'}
       requestBody:
         required: true
         content: {application/json: {schema: {type: object, additionalProperties: true}}}
@@ -642,7 +642,7 @@ paths:
       summary: Bring back a dropped table or column with its data
       description: 'The schema lists the kept drops under `derived.dropped`, with name, revision, time and kept_until. A required column without a default has becomes_optional if rows may lack it. It is restored as an optional column if any does.'
       parameters:
-        - {name: breaks, in: query, schema: {type: string, enum: [refuse]}, description: As for the schema}
+        - {name: breaks, in: query, schema: {type: string, enum: [allow, refuse]}, description: As for the schema}
         - {name: name, in: query, required: true, schema: {type: string}, description: TABLE or TABLE.COLUMN}
         - {name: as, in: query, schema: {type: string}, description: A new name for the table or column}
         - {name: revision, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'The revision of the drop, if the name was dropped more than once'}

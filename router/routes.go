@@ -118,13 +118,13 @@ func (s *Server) readRoutes() []Route {
 }
 
 func (s *Server) schemaRoutes() []Route {
-	revision, breaks := Number("revision", 1, math.MaxUint64), oneOf("breaks", "refuse")
+	revision, breaks := Number("revision", 1, math.MaxUint64), oneOf("breaks", "allow", "refuse")
 	return []Route{
 		{Name: "schema", Path: "/v1/groups/{group}/schema", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: MayView, Params: withConsistency(Flag("types")), Body: maxSchemaBytes, Traits: Compress, Serve: reading(getSchema)},
 			{
 				Verb: PUT, Needs: MayAdminister, Body: maxSchemaBytes, Traits: Compress | Conditional | guardsSchema, Serve: s.putSchema,
-				Params: []Param{Flag("dry_run"), oneOf("drops", "refuse"), breaks, Number("language", 1, math.MaxUint32), Flag("update_time_zones")},
+				Params: []Param{Flag("dry_run"), oneOf("drops", "allow", "refuse"), breaks, Number("language", 1, math.MaxUint32), Flag("update_time_zones")},
 			},
 		}},
 		{Name: "group_openapi", Path: "/v1/groups/{group}/openapi.yaml", Where: Replica, Methods: []Method{

@@ -88,7 +88,7 @@ func withDerived(doc, derived []byte) []byte {
 
 // putSchema replaces the schema, or only checks it.
 func (s *Server) putSchema(rq *Request) *api.Problem {
-	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.Flag("dry_run", false), RefuseDrops: rq.HTTP.QueryArgs().Has("drops")}
+	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.Flag("dry_run", false), Drops: api.Consent(rq.Text("drops"))}
 	change.UpdateTimeZones = rq.Flag("update_time_zones", false)
 	if _, about, err := mime.ParseMediaType(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderContentDisposition))); err == nil {
 		change.File = about["filename"]
@@ -102,7 +102,7 @@ func (s *Server) putSchema(rq *Request) *api.Problem {
 // changeSchema makes a change and responds with its result.
 func (s *Server) changeSchema(rq *Request, change api.SchemaPut) *api.Problem {
 	f := rq.local
-	change.RefuseBreaks = rq.HTTP.QueryArgs().Has("breaks")
+	change.Breaks = api.Consent(rq.Text("breaks"))
 	change.HideRoles = rq.Require(callers.Administer, "") != nil
 	if p := rq.AwaitPrimary(); p != nil {
 		return p
@@ -375,5 +375,5 @@ func (s *Server) changeDrop(rq *Request, purge bool) *api.Problem {
 	case args.Has("as") && (r.As == "" || len(r.As) > schema.MaxNameBytes):
 		return &api.Problem{Code: "malformed", Detail: fmt.Sprintf("as: a name has 1 to %d bytes", schema.MaxNameBytes)}
 	}
-	return s.changeSchema(rq, api.SchemaPut{Restore: r})
+	return s.changeSchema(rq, api.SchemaPut{Restore: r, Drops: api.ConsentAllow}) // the route names the data itself
 }

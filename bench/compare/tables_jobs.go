@@ -179,7 +179,7 @@ const byPlaced = "select count(*), sum(id) from orders where placed >= '2025-01-
 
 func (p *pair) ownIndex(ctx context.Context, w *stopwatch) (answer, error) {
 	apply := func(schema string) error {
-		_, err := p.cluster.Client().PutSchema(ctx, p.cluster.Group, []byte(schema), client.SchemaOptions{})
+		_, err := p.cluster.Client().PutSchema(ctx, p.cluster.Group, []byte(schema), client.SchemaOptions{AllowDrops: true, AllowBreaks: true})
 		return err
 	}
 	if err := w.time(func() error { return apply(tablesSchema + placedIndex) }); err != nil {

@@ -188,7 +188,7 @@ func (cfg *SchemaChangeConfig) change(ctx context.Context, c *cluster.Cluster, r
 	defer cancel()
 	put := make(chan error, 1)
 	go func() {
-		_, err := c.Client().PutSchema(ctx, c.Group, cluster.WithSteps(string(cfg.changedSchema())), client.SchemaOptions{})
+		_, err := c.Client().PutSchema(ctx, c.Group, cluster.WithSteps(string(cfg.changedSchema())), client.SchemaOptions{AllowDrops: true, AllowBreaks: true})
 		put <- err
 	}()
 	if err := cfg.follow(ctx, c, result, put); err != nil {

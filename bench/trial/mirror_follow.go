@@ -208,7 +208,7 @@ func (m *mirrorTrial) faults(ctx context.Context) (check.Results, error) {
 			const balance = "      balance: {type: int}\n"
 			schema := strings.Replace(trialSchema, balance, balance+"      "+noteColumns[round%len(noteColumns)]+"\n", 1)
 			err := persist(ctx, 0, func() error {
-				_, err := m.cluster.Client().PutSchema(ctx, m.cluster.Group, []byte(schema), client.SchemaOptions{})
+				_, err := m.cluster.Client().PutSchema(ctx, m.cluster.Group, []byte(schema), client.SchemaOptions{AllowDrops: true, AllowBreaks: true})
 				return err
 			})
 			if err != nil {

@@ -189,7 +189,7 @@ func changeSchemaOnce(ctx context.Context, s *storm, _ Stroke) (func() error, st
 		const checks = "    checks:\n"
 		schema, what = strings.Replace(schema, checks, "    indexes:\n      by_balance: {columns: [balance, id]}\n"+checks, 1), "index added"
 	}
-	if _, err := s.cluster.Client().PutSchema(ctx, s.cluster.Group, []byte(schema), client.SchemaOptions{}); err != nil {
+	if _, err := s.cluster.Client().PutSchema(ctx, s.cluster.Group, []byte(schema), client.SchemaOptions{AllowBreaks: true}); err != nil {
 		what = s.refused(err)
 	}
 	return nil, what, nil

@@ -331,7 +331,8 @@ func (t *featureTrial) convert(ctx context.Context, cl *client.Client) error {
 		if err != nil {
 			return err
 		}
-		_, err = cl.PutSchema(ctx, t.group, []byte(featureSchema(t.sent.conversions, t.sql != nil)), client.SchemaOptions{IfMatch: present.ETag})
+		converting := client.SchemaOptions{IfMatch: present.ETag, AllowDrops: true, AllowBreaks: true}
+		_, err = cl.PutSchema(ctx, t.group, []byte(featureSchema(t.sent.conversions, t.sql != nil)), converting)
 		return againIfOvertaken(err)
 	})
 }

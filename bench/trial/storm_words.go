@@ -87,7 +87,7 @@ func (t *featureTrial) switchLanguage(ctx context.Context, cl *client.Client, la
 			return err
 		}
 		schema := []byte(featureSchema(t.sent.conversions, true))
-		_, err = cl.PutSchema(ctx, t.group, schema, client.SchemaOptions{IfMatch: present.ETag, Language: language})
+		_, err = cl.PutSchema(ctx, t.group, schema, client.SchemaOptions{IfMatch: present.ETag, Language: language, AllowBreaks: true})
 		return againIfOvertaken(err)
 	})
 }

@@ -120,27 +120,35 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 	if code, shown := typed(t, "g", apply(c)...); code != cli.ExitDone || !strings.Contains(shown, "The last revision with this data is now 42.\ng: applied\n") {
 		t.Errorf("the name was typed: exit code %d\n%s", code, shown)
 	}
-	puts(c, "refuse", `"12"`)
+	puts(c, "refuse", `allow "12"`)
 
 	c = newDropping(t)
 	if code, shown := typed(t, "", apply(c, "--yes")...); code != cli.ExitDone || shown != "g: applied\n" {
 		t.Errorf("with --yes: exit code %d\n%s", code, shown)
 	}
-	puts(c, "")
+	puts(c, "allow")
 
-	// A script is not asked. If the schema changes meanwhile, the drops are listed again.
+	// A script gets the list, and is refused.
 	c = newDropping(t)
-	c.changes = true
 	null, err := os.Open(os.DevNull)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer null.Close()
 	var out, errs bytes.Buffer
-	if code := execute(apply(c), null, &out, &errs); code != cli.ExitDone || out.String() != "g: applied\n" || strings.Count(errs.String(), listed) != 2 {
+	if code := execute(apply(c), null, &out, &errs); code != cli.ExitRefused || out.Len() > 0 {
 		t.Errorf("in a script: exit code %d\n%s\n%s", code, &out, &errs)
 	}
-	puts(c, "refuse", `"12"`, "refuse", `"13"`)
+	wantParts(t, errs.String(), listed, "nothing was changed; to accept the change, give --drops=allow")
+	puts(c, "refuse")
+
+	// If the schema changes during the question, the drops are listed and confirmed again.
+	c = newDropping(t)
+	c.changes = true
+	if code, shown := typed(t, "g\ng", apply(c)...); code != cli.ExitDone || strings.Count(shown, listed) != 2 {
+		t.Errorf("after a change: exit code %d\n%s", code, shown)
+	}
+	puts(c, "refuse", `allow "12"`, "refuse", `allow "13"`)
 
 	for backups, want := range map[string]string{
 		`{"backups": []}`: "there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork g g-before\n",
@@ -150,7 +158,7 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 		c := newDropping(t)
 		c.fromLog, c.backups = false, backups
 		errs.Reset()
-		if code := execute(apply(c), null, &out, &errs); code != cli.ExitDone || !strings.Contains(errs.String(), "The log no longer reaches back") || !strings.Contains(errs.String(), want) {
+		if code := execute(apply(c), null, &out, &errs); code != cli.ExitRefused || !strings.Contains(errs.String(), "The log no longer reaches back") || !strings.Contains(errs.String(), want) {
 			t.Errorf("%s: exit code %d\n%s", backups, code, &errs)
 		}
 	}

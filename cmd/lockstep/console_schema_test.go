@@ -212,7 +212,7 @@ func (c *securedConsole) editsSchema(save func(text string) (file string)) {
 
 	// Somebody else adds a column, which the reviewed text would drop too.
 	nick := strings.NewReplacer("credit: {type: int}", "credit: {type: int}, nick: {type: string, optional: true}")
-	c.run("schema", "apply", "shop", save(nick.Replace(consoleShop)))
+	c.run("schema", "apply", "shop", save(nick.Replace(consoleShop)), "--yes")
 	c.press("#apply")
 	c.sees(".plan .problem", "Nothing was applied")
 	c.press("#discard")

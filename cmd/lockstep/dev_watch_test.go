@@ -88,7 +88,7 @@ func TestDevWatchReportsEachStep(t *testing.T) {
 	}
 
 	saveFile(t, tables, watchedNotes+watchedTopic)
-	expect("schema drops_data", "tables.tags", "lockstep schema apply bank "+app+" --server "+server)
+	expect("schema drops_data", "tables.tags", "lockstep schema apply bank "+app+" --server "+server+" --yes")
 	expect("tests passed")
 	must(t, "sql", "bank", "select * from tags", "--server", server)
 

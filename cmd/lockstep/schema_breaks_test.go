@@ -39,14 +39,17 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 
 	script(cli.ExitDone, "delayed call", "schema", "check", "g", renamed)
 	script(cli.ExitRefused, "delayed call", "schema", "check", "g", renamed, "--breaks=refuse")
-	script(cli.ExitRefused, "breaks=refuse", "schema", "apply", "g", renamed, "--breaks=refuse", "--yes")
-	script(cli.ExitUsage, "write refuse", "schema", "apply", "g", renamed, "--breaks=no")
+	script(cli.ExitRefused, "give --breaks=allow", "schema", "apply", "g", renamed, "--breaks=refuse", "--yes")
+	script(cli.ExitUsage, "write allow or refuse", "schema", "apply", "g", renamed, "--breaks=no")
 	person("no", cli.ExitUsage, "delayed call", "schema", "apply", "g", renamed)
-	script(cli.ExitDone, "g: warning: procedures.remind: it can no longer be called", "schema", "apply", "g", renamed)
+	script(cli.ExitRefused, "give --breaks=allow", "schema", "apply", "g", renamed)
+	script(cli.ExitRefused, "give --breaks=allow", "schema", "apply", "g", renamed, "--drops=allow")
+	script(cli.ExitDone, "g: breaks: procedures.remind: it can no longer be called", "schema", "apply", "g", renamed, "--breaks=allow")
 	person("g", cli.ExitDone, "g: applied", "schema", "apply", "g", old)
 
 	expiring := schemaFile(t, fmt.Sprintf(table, ", expires: at"))
 	script(cli.ExitRefused, "drops_data", "schema", "apply", "g", expiring, "--drops=refuse")
+	script(cli.ExitRefused, "give --drops=allow", "schema", "apply", "g", expiring)
 	person("no", cli.ExitUsage, "has passed: 1 row at once, and 0 later", "schema", "apply", "g", expiring)
 
 	lines := func(from, more string) string {
@@ -54,9 +57,10 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	}
 	const cents = ", from: old.net * 100"
 	fix := func(n string) string { return "procedures: {fix: {params: {id: int}, return: '" + n + "'}}\n" }
-	script(cli.ExitDone, "applied", "schema", "apply", "g", lines("", fix("1")))
+	script(cli.ExitDone, "applied", "schema", "apply", "g", lines("", fix("1")), "--yes")
 	script(cli.ExitDone, "run 1 finished", "schema", "run", "g", "fix", "--over", "t")
-	script(cli.ExitDone, "applied", "schema", "apply", "g", lines(cents, ""))
+	script(cli.ExitRefused, "whose values are replaced", "schema", "apply", "g", lines(cents, ""), "--breaks=allow")
+	script(cli.ExitDone, "applied", "schema", "apply", "g", lines(cents, ""), "--drops=allow", "--breaks=allow")
 	script(cli.ExitDone, "applied", "schema", "apply", "g", lines("", fix("2")))
 	script(cli.ExitDone, "doesn't run again", "schema", "apply", "g", lines(cents, fix("2")))
 	script(cli.ExitDone, "old.net * 100", "schema", "show", "g")
@@ -69,15 +73,15 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	script(cli.ExitDone, "run 1 finished", "schema", "run", "g", "fix", "--over", "lines", "--keep-finished")
 	script(cli.ExitUsage, "leave out", "schema", "run", "g", "fix", "--over", "t", "--keep-finished", "--again")
 	script(cli.ExitDone, "id is part of the key", "schema", "check", lines("", fix("2")+"schedules: {s: {every: 1h, call: fix, over: t, params: {id: 1}}}"))
-	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, plain))
-	script(cli.ExitDone, "without its references", "schema", "restore", "g", "lines")
+	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, plain), "--yes")
+	script(cli.ExitDone, "without its references", "schema", "restore", "g", "lines", "--yes")
 
-	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"))
+	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--yes")
 	script(cli.ExitUsage, "--yes", "schema", "purge", "g", "t")
 	script(cli.ExitDone, "g: purged t", "schema", "purge", "g", "t", "--yes")
 	script(cli.ExitRefused, "not_found", "schema", "restore", "g", "t")
 
-	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--language", "1")
+	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--language", "1", "--yes")
 	script(cli.ExitDone, "earlier one: g (1)", "status", "--check")
 	script(cli.ExitDone, "LANGUAGE\ng ", "cluster", "format")
 	script(cli.ExitRefused, "has 1. Switch it with its current schema: lockstep schema upgrade", "schema", "apply", "g", schemaFile(t, "topics: {q: {}}"))
@@ -115,8 +119,10 @@ func TestAPersonCanApplyASchemaAtAnEarlierVersion(t *testing.T) {
 		}
 		fmt.Fprint(w, `{"group": "g", "version": 2, "changed": true}`)
 	})
-	if code, shown := typed(t, "", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--server", earlier.URL); code != cli.ExitDone {
-		t.Errorf("exit code %d\n%s", code, shown)
+	for _, yes := range []string{"--yes=false", "--yes"} {
+		if code, shown := typed(t, "", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--server", earlier.URL, yes); code != cli.ExitDone {
+			t.Errorf("%s: exit code %d\n%s", yes, code, shown)
+		}
 	}
 }
 
@@ -154,8 +160,8 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 	wantShown(t, cli.ExitDone, "", "tx", "g", "bill")
 
 	t.Run("errors name flags", func(t *testing.T) {
-		wantShown(t, cli.ExitRefused, `without --drops=refuse, and with schema apply --if-match '"`, "schema", "apply", "g", mixed, "--drops=refuse")
-		wantShown(t, cli.ExitRefused, "leave out --breaks=refuse", "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse")
+		wantShown(t, cli.ExitRefused, "give --drops=allow", "schema", "apply", "g", mixed, "--drops=refuse")
+		wantShown(t, cli.ExitRefused, "give --breaks=allow", "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse")
 	})
 	t.Run("check prints the plan", func(t *testing.T) {
 		wantParts(t, wantShown(t, cli.ExitRefused, "drops_data", "schema", "check", "g", mixed, "--drops=refuse"),
@@ -175,17 +181,17 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 	t.Run("each loss has its way back", func(t *testing.T) {
 		_, shown := typed(t, "g", "schema", "apply", "g", mixed)
 		wantParts(t, shown, "To get t.note back within a day: lockstep schema restore g t.note\nThe rest is not kept.", "lockstep group fork g@", "g: applied")
-		wantShown(t, cli.ExitDone, "", "schema", "restore", "g", "t.note")
+		wantShown(t, cli.ExitDone, "", "schema", "restore", "g", "t.note", "--yes")
 	})
 	t.Run("upgrade is refused for a dependant", func(t *testing.T) {
 		// Early languages take this result for a list of ints.
 		file := schemaFile(t, `procedures: {pick: {params: {more: json}, return: "[1] + params.more"}}`)
 		wantShown(t, cli.ExitDone, "", "group", "create", "old", "--copies", "1")
 		wantShown(t, cli.ExitDone, "", "schema", "apply", "old", file)
-		wantShown(t, cli.ExitDone, "", "schema", "apply", "old", file, "--language", "1")
+		wantShown(t, cli.ExitDone, "", "schema", "apply", "old", file, "--language", "1", "--yes")
 		const broken = "procedures.pick: the result changes"
-		wantShown(t, cli.ExitRefused, "old: breaks_dependants: "+broken, "schema", "upgrade", "old", "--breaks=refuse")
-		wantParts(t, wantShown(t, cli.ExitDone, "old: warning: "+broken, "schema", "upgrade", "old"), "switched from 1")
+		wantShown(t, cli.ExitRefused, broken, "schema", "upgrade", "old")
+		wantParts(t, wantShown(t, cli.ExitDone, "old: breaks: "+broken, "schema", "upgrade", "old", "--breaks=allow"), "switched from 1")
 	})
 	t.Run("dev reads the token file", func(t *testing.T) {
 		token := filepath.Join(t.TempDir(), "admin.token")

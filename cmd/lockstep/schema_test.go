@@ -32,12 +32,12 @@ func TestSchemaRestore(t *testing.T) {
 	want("", "group", "create", "g", "--copies", "1")
 	want("applied", "schema", "apply", "g", file("wide", fmt.Sprintf(doc, ", city: {type: string}")))
 	want("", "import", "g", "t", file("t.csv", "id,city\n1,Oslo\n"))
-	want("drops", "schema", "apply", "g", file("narrow", fmt.Sprintf(doc, "")))
+	want("drops", "schema", "apply", "g", file("narrow", fmt.Sprintf(doc, "")), "--drops=allow")
 	want("UNTIL\nt.city", "schema", "show", "g")
 	shown := want("kept_until", "schema", "show", "g", "-o", "yaml", "--types")
 	want("the schema that the group has", "schema", "apply", "g", file("shown", shown))
 	want("", "import", "g", "t", file("later.csv", "id\n2\n"))
-	restored := want("restored t.city as town\nThe column is now optional", "schema", "restore", "g", "t.city", "--as", "town")
+	restored := want("restored t.city as town\nThe column is now optional", "schema", "restore", "g", "t.city", "--as", "town", "--yes")
 	wantParts(t, restored, `from: "old.town == null ? '' : old.town"`)
 	want("Oslo", "sql", "g", "select town from t")
 	want("dropped column t.city", "changes", "g", "--from", "0", "--once", "-o", "table")
@@ -45,10 +45,10 @@ func TestSchemaRestore(t *testing.T) {
 	// The row without the column is gone again, so the column stays required.
 	want("", "group", "create", "h", "--copies", "1")
 	want("applied", "schema", "apply", "h", filepath.Join(dir, "wide"))
-	want("drops", "schema", "apply", "h", filepath.Join(dir, "narrow"))
+	want("drops", "schema", "apply", "h", filepath.Join(dir, "narrow"), "--drops=allow")
 	want("", "import", "h", "t", filepath.Join(dir, "later.csv"))
 	want("", "tx", "h", "--file", file("delete.json", `{"steps": [{"delete": {"table": "t", "key": [2]}}]}`))
-	want("restored t.city\nAdd it", "schema", "restore", "h", "t.city")
+	want("restored t.city\nAdd it", "schema", "restore", "h", "t.city", "--breaks=allow")
 }
 
 const runSchema = `

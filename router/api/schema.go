@@ -9,13 +9,13 @@ import (
 
 // SchemaPut is a request to change a schema.
 type SchemaPut struct {
-	Document     []byte // YAML or JSON, as the client sent it
-	IfMatch      uint64 // required current version; entry.NoSchema for no schema, 0 for any
-	DryRun       bool   // only check
-	RefuseDrops  bool   // refuse to drop or delete data
-	RefuseBreaks bool   // refuse a change that has dependants
-	HideRoles    bool   // the caller may not read roles
-	Language     uint32 // language version to switch to, with the current schema; 0 keeps it
+	Document  []byte  // YAML or JSON, as the client sent it
+	IfMatch   uint64  // required current version; entry.NoSchema for no schema, 0 for any
+	DryRun    bool    // only check
+	Drops     Consent // to dropping, deleting or converting data
+	Breaks    Consent // to breaking dependants
+	HideRoles bool    // the caller may not read roles
+	Language  uint32  // language version to switch to, with the current schema; 0 keeps it
 
 	File            string // the name of the document's file; may be empty
 	UpdateTimeZones bool   // take this node's rules where they are newer

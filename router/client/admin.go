@@ -50,9 +50,14 @@ type SchemaOptions struct {
 	// Language switches the group to a version of the language, which all nodes must know; 0: no
 	// change.
 	Language uint32
-	// RefuseDrops refuses a document that would drop or delete data, with the code drops_data.
+	// AllowDrops accepts a change that drops, deletes or converts data. Without it, the change fails with the code drops_data.
+	AllowDrops bool
+	// AllowBreaks accepts a change that breaks callers, roles, delayed calls or consumers. Without it, the change
+	// fails with the code breaks_dependants.
+	AllowBreaks bool
+	// RefuseDrops refuses a loss of data in a dry run too. It overrules AllowDrops.
 	RefuseDrops bool
-	// RefuseBreaks refuses a change whose plan has dependants, with the code breaks_dependants.
+	// RefuseBreaks refuses any plan that has dependants, in a dry run too. It overrules AllowBreaks.
 	RefuseBreaks bool
 	// IfAbsent requires that the group has no schema yet.
 	IfAbsent bool
@@ -76,19 +81,15 @@ func (c *Client) PutSchema(ctx context.Context, group string, doc []byte, o Sche
 	}
 	setFlag(r.query, "update_time_zones", o.UpdateTimeZones)
 	setNumber(r.query, "language", o.Language)
-	if o.RefuseDrops {
-		r.query.Set("drops", "refuse")
-	}
-	if o.RefuseBreaks {
-		r.query.Set("breaks", "refuse")
-	}
+	setConsent(r.query, "drops", o.AllowDrops, o.RefuseDrops)
+	setConsent(r.query, "breaks", o.AllowBreaks, o.RefuseBreaks)
 	if o.IfAbsent {
 		r.header.Set("If-None-Match", "*")
 	}
 	if o.IfMatch != "" {
 		r.header.Set("If-Match", o.IfMatch)
 	}
-	return c.doBody(ctx, r)
+	return c.changeSchema(ctx, r)
 }
 
 // documentType distinguishes JSON from YAML by the first character. The document must be a mapping.

@@ -34,7 +34,8 @@ func (c *Client) Drops(ctx context.Context, group string) ([]Drop, error) {
 type RestoreDropOptions struct {
 	As       string // new name of the table or column; empty: its own
 	Revision uint64 // of the drop, if the name was dropped more than once
-	// RefuseBreaks and IfMatch are as in SchemaOptions.
+	// AllowBreaks, RefuseBreaks and IfMatch are as in SchemaOptions.
+	AllowBreaks  bool
 	RefuseBreaks bool
 	IfMatch      string
 }
@@ -43,9 +44,7 @@ type RestoreDropOptions struct {
 func (c *Client) RestoreDrop(ctx context.Context, group, name string, o RestoreDropOptions) (json.RawMessage, error) {
 	query := url.Values{"name": {name}}
 	setText(query, "as", o.As)
-	if o.RefuseBreaks {
-		query.Set("breaks", "refuse")
-	}
+	setConsent(query, "breaks", o.AllowBreaks, o.RefuseBreaks)
 	r := &call{path: groupPath(group, "schema", "restore"), query: query, header: http.Header{}}
 	if o.IfMatch != "" {
 		r.header.Set("If-Match", o.IfMatch)
@@ -62,5 +61,5 @@ func (c *Client) PurgeDrop(ctx context.Context, group, name string, revision uin
 func (c *Client) changeDrop(ctx context.Context, r *call, revision uint64) (json.RawMessage, error) {
 	setNumber(r.query, "revision", revision)
 	r.method, r.write, r.long = http.MethodPost, true, true
-	return c.doBody(ctx, r)
+	return c.changeSchema(ctx, r)
 }

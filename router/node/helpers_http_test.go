@@ -26,6 +26,7 @@ func roundTrip(ctx context.Context, c *http.Client, method, url string, body io.
 	if err != nil {
 		return nil, err
 	}
+	consentToHarm(rq)
 	for _, h := range headers {
 		if name, value, _ := strings.Cut(h, ": "); name == "Transfer-Encoding" {
 			rq.ContentLength, rq.TransferEncoding = -1, []string{value}
@@ -34,6 +35,23 @@ func roundTrip(ctx context.Context, c *http.Client, method, url string, body io.
 		}
 	}
 	return c.Do(rq)
+}
+
+// consentToHarm allows a schema change to drop and break, because most tests change a schema only to set their scene.
+// A request that has one of the two parameters stays as it is.
+func consentToHarm(rq *http.Request) {
+	query := rq.URL.Query()
+	if query.Has("drops") || query.Has("breaks") {
+		return
+	}
+	switch {
+	case rq.Method == http.MethodPut && strings.HasSuffix(rq.URL.Path, "/schema"):
+		query.Set("drops", "allow")
+	case rq.Method != http.MethodPost || !strings.HasSuffix(rq.URL.Path, "/schema/restore"):
+		return
+	}
+	query.Set("breaks", "allow")
+	rq.URL.RawQuery = query.Encode()
 }
 
 // readWhole takes the results of roundTrip, and reads and closes the body.

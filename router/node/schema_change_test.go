@@ -149,7 +149,7 @@ func TestPlanOfASchemaChange(t *testing.T) {
 	// The table is empty, but a row may be written before the change is.
 	expect("PUT", path+"?drops=refuse", strings.Replace(doc, "key:", "expires: at, key:", 1), 409, "drops_data", "tables.t.expires")
 	expect("PUT", path+"?breaks=refuse", without, 409, "breaks_dependants", `"name":"till"`, `"kind":"feed"`)
-	expect("PUT", path+"?breaks=no", without, 400, "write refuse")
+	expect("PUT", path+"?breaks=no", without, 400, "write allow or refuse")
 	converted := strings.Replace(doc, "type: string", `type: string, from: "old.owner + '@shop'"`, 1)
 	expect("PUT", path+"?breaks=refuse", converted, 409, "the role till will see the converted values of t.owner")
 	local := m.grant(admin, "local", "admin@notes")
@@ -241,7 +241,7 @@ func TestBothNamesWorkAfterARename(t *testing.T) {
 		has(m.must("POST", g+"/sql", `{"sql": "select city || town from `+table+` where id = 1 or nr = 1 order by id"}`), `[["RomeRome"]]`)
 	}
 
-	has(m.must("PUT", g+"/schema?drops=refuse", final), `"retires":[{"place":"tables.people","from":"users"}`)
+	has(m.must("PUT", g+"/schema?drops=refuse&breaks=allow", final), `"retires":[{"place":"tables.people","from":"users"}`)
 	_, event = feed.next()
 	has(event, "the table users is now called people")
 	_, event = m.follow("?from=0&tables=people", "").next()

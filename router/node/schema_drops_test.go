@@ -56,7 +56,7 @@ func TestACarefulChangeDropsNothing(t *testing.T) {
 	const wanted = 25
 	applied, refused := 0, 0
 	for end := time.Now().Add(patience); applied < wanted || refused < wanted; {
-		switch a := put("?drops=refuse", fmt.Sprintf("careful%d", applied+refused), false); {
+		switch a := put("?drops=refuse&breaks=allow", fmt.Sprintf("careful%d", applied+refused), false); {
 		case a.Version > 0:
 			applied++
 		case a.Code == "drops_data" && strings.Contains(a.Detail, "tables.notes.columns.more"):

@@ -22,26 +22,41 @@ type Destruction struct {
 	Passing  bool     // it is risky, but destroys nothing by itself
 }
 
+// HasPerson reports whether somebody at a terminal can answer a question.
+func (a *App) HasPerson() bool { return IsInteractive(a.In) && IsInteractive(a.Err) }
+
 // Confirm asks the user to type a name, because "y" is easily typed without reading. Without a
 // terminal it prints the loss and the remedy to standard error.
 func (a *App) Confirm(d *Destruction) error {
-	person := IsInteractive(a.In) && IsInteractive(a.Err)
-	forGood := " for good"
-	if d.Passing {
-		forGood = ""
-	}
-	lower, upper, ask := "this ", "This ", "Type"
-	conn := ConnectionOf(a.running)
-	if name := conn.ContextName(); name != "" {
-		lower, upper = "in the context "+name+", this ", "In the context "+name+", this "
+	lead, ask := "this ", "Type"
+	if name := ConnectionOf(a.running).ContextName(); name != "" {
+		lead = "in the context " + name + ", this "
 		ask = "The context is " + name + ". Type" // again, because a long list may come between
 	}
-	if !person && d.NeedsYes {
-		return Usagef("%s%s: give --yes to confirm", lower+d.Does, forGood)
+	if !a.HasPerson() && d.NeedsYes {
+		return Usagef("%s%s: give --yes to confirm", lead+d.Does, d.forGood())
 	}
-	text := upper + d.Does
+	a.Describe(d)
+	if !a.HasPerson() {
+		return nil
+	}
+	fmt.Fprintf(a.Err, "%s %s to continue: ", ask, Plain(d.Name))
+	var typed string
+	if _, err := fmt.Fscanln(a.In, &typed); err != nil || typed != d.Name {
+		return Usagef("nothing was done: %s was not typed", Plain(d.Name))
+	}
+	return nil
+}
+
+// Describe prints the loss and the remedy to standard error.
+func (a *App) Describe(d *Destruction) {
+	conn := ConnectionOf(a.running)
+	text := "This " + d.Does
+	if name := conn.ContextName(); name != "" {
+		text = "In the context " + name + ", this " + d.Does
+	}
 	if d.Back == "" {
-		text += forGood
+		text += d.forGood()
 	}
 	if len(d.Parts) > 0 {
 		text += ":\n  " + strings.Join(d.Parts, "\n  ")
@@ -52,15 +67,13 @@ func (a *App) Confirm(d *Destruction) error {
 	if conn != nil && strings.Contains(d.Back, "lockstep ") && conn.ContextName() != ContextApartFrom() {
 		fmt.Fprintln(a.Err, "Give that command the same --context or --server, or it may reach another cluster.")
 	}
-	if !person {
-		return nil
+}
+
+func (d *Destruction) forGood() string {
+	if d.Passing {
+		return ""
 	}
-	fmt.Fprintf(a.Err, "%s %s to continue: ", ask, Plain(d.Name))
-	var typed string
-	if _, err := fmt.Fscanln(a.In, &typed); err != nil || typed != d.Name {
-		return Usagef("nothing was done: %s was not typed", Plain(d.Name))
-	}
-	return nil
+	return " for good"
 }
 
 // Preview returns what a command would destroy. It returns nil if there is nothing, or if the

@@ -84,7 +84,6 @@ var (
 	codesWithParameters = []string{"drops_data", "breaks_dependants", "unknown_revision", "compacted", "no_quorum"}
 
 	apiParameter = regexp.MustCompile(` (drops|breaks|from|consistency)=`)
-	apiIfMatch   = regexp.MustCompile(`the header If-Match: ("\d+")`)
 
 	// codesWithHints are the problems that only name a parameter, as in "allow more time (timeout=)".
 	codesWithHints = []string{"ambiguous", "deadline_exceeded", "overloaded", "forbidden"}
@@ -110,13 +109,12 @@ func errorText(cmd *cobra.Command, err error) string {
 	case !slices.Contains(codesWithParameters, p.Code):
 		return err.Error()
 	}
-	text := apiParameter.ReplaceAllStringFunc(err.Error(), func(parameter string) string {
+	return apiParameter.ReplaceAllStringFunc(err.Error(), func(parameter string) string {
 		if cmd.Flag(strings.Trim(parameter, " =")) == nil {
 			return parameter
 		}
 		return " --" + parameter[1:]
 	})
-	return apiIfMatch.ReplaceAllString(text, "schema apply --if-match '$1'")
 }
 
 // Place names a step or a check, with its file, line and column.

@@ -48,16 +48,19 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 		return err
 	}
 	fmt.Fprintf(a.Err, "%s differs from the schema of the group %s:\n%s", s.File, s.Group, r.Lines())
-	if err := listDependants(ctx, a, cl, s, r.Lines()); err != nil {
+	plan, err := listDependants(ctx, a, cl, s, r.Lines())
+	if err != nil {
 		return fmt.Errorf("the group %s keeps its schema: %w", s.Group, err)
 	}
-	if !ask || !agrees(ctx, a, s.Group, r.DropsData) {
+	drops := r.DropsData || plan.LosesData()
+	if !ask || !agrees(ctx, a, s.Group, drops) {
 		fmt.Fprintf(a.Err, "The group keeps its schema. %s\n\n", s.advice())
 		return nil
 	}
 	// The user agreed to this difference only.
+	agreed := client.SchemaOptions{File: schemafile.Name(s.File), IfMatch: current.ETag, AllowDrops: drops, AllowBreaks: plan.BreaksOthers()}
 	stop := ShowProgress(ctx, a, cl, s.Group, false)
-	_, err = cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{File: schemafile.Name(s.File), IfMatch: current.ETag, RefuseDrops: !r.DropsData})
+	_, err = cl.PutSchema(ctx, s.Group, s.Document, agreed)
 	stop()
 	if err == nil {
 		fmt.Fprintf(a.Err, "%s: applied\n\n", s.Group)
@@ -65,16 +68,17 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 	return err
 }
 
-// listDependants adds what only the group knows to the comparison of the files.
-func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer, comparison string) error {
+// listDependants adds what only the group knows to the comparison of the files, and returns the group's plan.
+func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer, comparison string) (*api.SchemaPlan, error) {
 	stop := ShowProgress(ctx, a, cl, s.Group, true)
 	answer, err := cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{File: schemafile.Name(s.File), DryRun: true})
-	if stop(); err != nil {
-		return err
+	stop()
+	if err != nil {
+		return nil, err
 	}
 	var result struct{ Plan api.SchemaPlan }
 	if err := cli.DecodeAnswer(answer, &result); err != nil {
-		return err
+		return nil, err
 	}
 	for _, text := range result.Plan.Warnings {
 		if !strings.Contains(comparison, strings.Replace(text, ": ", ", ", 1)) {
@@ -86,7 +90,7 @@ func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer,
 			fmt.Fprintf(a.Err, "  breaks   %s\n", cli.Plain(d.Detail))
 		}
 	}
-	return nil
+	return &result.Plan, nil
 }
 
 // agrees asks whether to apply a schema. A drop needs the group's name, as in schema apply.

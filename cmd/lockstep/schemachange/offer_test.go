@@ -21,9 +21,9 @@ func TestDevOffersADifferentSchema(t *testing.T) {
 		{"same", same, "y\n", "", `"7" `}, // for its lines
 		{"script", more, "", command, ""},
 		{"declined", more, "\n", command, ""},
-		{"accepted", more, "y\n", "adds     tables.t.columns.b", `"7" refuse`},
+		{"accepted", more, "y\n", "adds     tables.t.columns.b", `"7" `},
 		{"yes does not drop", "", "y\n", "tables.t.columns.a, with all its data", ""},
-		{"confirmed drop", "", "g\n", "g: applied", `"7" `},
+		{"confirmed drop", "", "g\n", "g: applied", `"7" allow`},
 		{"invalid", `, "a": {"type": "bool"}`, "y\n", "keeps its schema", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -3,7 +3,7 @@
 import { call, failure, path } from "./api.js";
 import { h, fill, busy, button, refusal, download, number, settings, to } from "./dom.js";
 import { ask, dialog, pause } from "./dialog.js";
-import { changeProgress, planView, risks } from "./schemaplan.js";
+import { changeProgress, losesData, planView, risks } from "./schemaplan.js";
 
 const file = "console.yaml"; // aborts name it with their lines
 const position = /^(\S+: )?(?:line |console\.yaml:)(\d+): /; // at the start of an error, or after its place
@@ -187,15 +187,15 @@ function planForm(session, text, plan, note) {
 // apply makes the change that the user agreed to. The version fixes what is dropped. What breaks also
 // depends on roles, calls and consumers, so the plan is made again.
 async function apply(session, text, plan) {
-  const refusals = { ...!plan.lost?.length && { drops: "refuse" }, ...!plan.dependants?.length && { breaks: "refuse" } };
+  const consent = { drops: losesData(plan) ? "allow" : "refuse", breaks: plan.dependants?.length ? "allow" : "refuse" };
   const again = now => planForm(session, text, now, "Nothing was applied, because the plan has changed. Review it again.");
-  if (!refusals.drops || !refusals.breaks) {
+  if (consent.drops === "allow" || consent.breaks === "allow") {
     const { changed, plan: now = {} } = await put(session, text, { dry_run: true });
     if (changed && risks(now) !== risks(plan)) return again(now);
   }
   for (let waits = 0; ; waits++) {
     try {
-      return applied(session, text, await put(session, text, refusals));
+      return applied(session, text, await put(session, text, consent));
     } catch (refused) {
       const p = refused.problem;
       if (!waits && ["drops_data", "breaks_dependants"].includes(p?.code)) return again(p.plan);

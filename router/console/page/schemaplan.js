@@ -6,6 +6,18 @@ import { h, number, plural } from "./dom.js";
 export const risks = ({ lost = [], dependants = [], more_dependants: more }) =>
   JSON.stringify([lost.map(l => [l.place, l.deletes]).sort(), dependants.map(d => [d.kind, d.name, !d.name && d.count]).sort(), more]);
 
+// conversions lists the columns whose values a plan replaces for good.
+function conversions({ changes = [], passes = [] }) {
+  const computed = place => passes.some(p => p.for.includes(`${place}.computed`));
+  return changes.filter(place => /^tables\.[^.]+\.columns\.[^.]+$/.test(place) && !computed(place));
+}
+
+/** losesData tells whether a plan needs drops=allow. @param {object} plan @returns {boolean} */
+export function losesData(plan) {
+  const { lost = [], dependants = [], more_dependants: more = 0 } = plan;
+  return lost.length > 0 || conversions(plan).length > 0 || dependants.some(d => d.kind === "messages") || more > 0;
+}
+
 function extent({ place, deletes, expired = 0, rows, all }) {
   if (deletes) return `${deletes}: ${all ? "" : "at least "}${plural(expired, "row")} at once, and ${all ? number(rows - expired) : "others"} later. They can't be restored`;
   if (place.startsWith("topics.")) return `${plural(rows, "message")} and all consumers. They can't be restored`;
@@ -18,8 +30,7 @@ const consent = (id, words) => h("label", { class: "check" }, h("input", { type:
 
 /** planView shows a plan, with a required checkbox each for what it drops, overwrites and breaks. @param {object} plan @returns {any[]} */
 export function planView({ adds = [], changes = [], drops = [], renames = [], retires = [], passes = [], warnings = [], lost = [], dependants = [], more_dependants: more }) {
-  const computed = place => passes.some(p => p.for.includes(`${place}.computed`));
-  const converted = changes.filter(place => /^tables\.[^.]+\.columns\.[^.]+$/.test(place) && !computed(place));
+  const converted = conversions({ changes, passes });
   const facts = [
     ["Removes", drops.filter(place => !lost.some(l => l.place === place)).map(code)],
     ["Renames", renames.map(r => [code(r.from), " to ", code(r.place), "; both names work"])],

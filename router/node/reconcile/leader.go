@@ -67,7 +67,7 @@ func (rc *Reconciler) upgradeSchema(ctx context.Context, sys *replica.Replica) e
 	if !isNew && rc.Catalog.Current().Version >= version {
 		return nil
 	}
-	v, err := sys.PutSchema(ctx, api.SchemaPut{Document: schema})
+	v, err := sys.PutSchema(ctx, api.SchemaPut{Document: schema, Drops: api.ConsentAllow, Breaks: api.ConsentAllow})
 	if err != nil {
 		return fmt.Errorf("apply the catalog's schema: %w", err)
 	}

@@ -42,7 +42,7 @@ func TestAQuietGroupEndsItsDrops(t *testing.T) {
 	ctx, c := startAlone(t)
 	must(t, c.RaiseFormat(ctx, engine.FormatGuards))
 	for _, doc := range []string{"tables: {t: {key: [id], columns: {id: {type: int}}}}", "tables: {}"} {
-		_, err := c.PutSchema(ctx, api.SchemaPut{Document: []byte(doc)})
+		_, err := c.PutSchema(ctx, api.SchemaPut{Document: []byte(doc), Drops: api.ConsentAllow})
 		must(t, err)
 	}
 

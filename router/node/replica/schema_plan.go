@@ -3,9 +3,7 @@ package replica
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"lockstep/engine"
 	"lockstep/engine/partition"
@@ -43,53 +41,6 @@ func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *api.Sch
 	}
 	plan.MoreDependants = len(all) - len(plan.Dependants)
 	return plan, err
-}
-
-// objection returns the error for a plan that does what the request refuses, or nil. Both errors have
-// the whole plan, so that a person needs to be asked only once.
-func (c *Replica) objection(doc *rehearsal, put *api.SchemaPut, revision uint64) error {
-	plan := &doc.plan
-	breaks := put.RefuseBreaks && len(plan.Dependants) > 0
-	if !breaks && (!put.RefuseDrops || len(plan.Lost) == 0) {
-		return nil
-	}
-	p := c.dropsData(doc, revision)
-	if breaks {
-		p.Code, p.Detail = "breaks_dependants", plan.Dependants[0].Detail
-		if more := len(plan.Dependants) - 1 + plan.MoreDependants; more > 0 {
-			p.Detail += fmt.Sprintf(" (and %d more in the plan)", more)
-		}
-		p.Detail += "; to accept that, leave out breaks=refuse"
-	}
-	return p
-}
-
-// dropsData returns the error for a schema that would drop data. An entry applies only to the schema
-// that it was rehearsed with (see precondition), so it never drops more than is listed here.
-func (c *Replica) dropsData(doc *rehearsal, revision uint64) *api.Problem {
-	var places, does []string
-	kept, hint := c.State.Position().Format >= engine.FormatDrops, ""
-	for _, l := range doc.plan.Lost {
-		switch {
-		case l.Deletes != "":
-			kept, does = false, append(does, fmt.Sprintf("delete %s (%s)", l.Deletes, l.Place))
-			continue
-		case strings.HasPrefix(l.Place, "topics."):
-			kept, hint = false, "; a topic is deleted at once, with its consumers"
-		case hint == "":
-			hint = "; to rename instead, add renamed_from: OLD_NAME under the new name"
-		}
-		places = append(places, l.Place)
-	}
-	if places != nil {
-		does = slices.Insert(does, 0, "drop "+strings.Join(places, ", ")+" with all data")
-	}
-	first, err := c.Log.FirstEntry()
-	return &api.Problem{
-		Code: "drops_data", Group: c.Group, Plan: &doc.plan,
-		Dropping: &api.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1, Kept: kept},
-		Detail:   fmt.Sprintf("it would %s; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped%s", strings.Join(does, ", and "), doc.base, hint),
-	}
 }
 
 // rehearseWith plans a change that has no new document. base is the version that its entry names.

@@ -35,8 +35,8 @@ with their data; "schema restore" can undo that for a day. To rename one, use
 renamed_from.
 
 On a terminal the command lists what the change drops, deletes or breaks, and asks for the
-group's name. In a script it lists that on standard error and continues, unless
---drops=refuse or --breaks=refuse is given.
+group's name. In a script it lists that and fails, unless you give --drops=allow or
+--breaks=allow. --yes allows both.
 
 New indexes and checks scan their table in batches, while the group keeps working with
 the old schema. The change continues after --timeout; repeat the command to wait for it.
@@ -53,7 +53,7 @@ the other. If it stops, repeat it. "schema check" names the groups that lag.`,
 	conn.AddFlags(c)
 	report.flags(c)
 	c.Flags().BoolVar(&yes, "yes", false, "drop and break without asking")
-	refusalFlags(c, &option)
+	consentFlags(c, &option)
 	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "check against the current schema and change nothing")
 	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the current schema has this `ETAG`")
 	c.Flags().Uint32Var(&option.Language, "language", 0, "switch the unchanged schema to this language `VERSION`, which every copy must support")

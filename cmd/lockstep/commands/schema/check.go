@@ -42,7 +42,7 @@ With --against, compare it with another file instead, without a cluster. The exi
 				return checkAgainst(a, report, base, option, args)
 			}
 			if len(args) == 1 {
-				if option.RefuseDrops || option.RefuseBreaks {
+				if cmd.Flags().Changed("drops") || cmd.Flags().Changed("breaks") {
 					return cli.Usagef("--drops and --breaks need a group or --against to compare with")
 				}
 				return report.check(a, args[0])
@@ -51,7 +51,7 @@ With --against, compare it with another file instead, without a cluster. The exi
 		}),
 	}
 	base.flags(c)
-	refusalFlags(c, &option)
+	consentFlags(c, &option)
 	conn.AddFlags(c)
 	report.flags(c)
 	return c
@@ -114,7 +114,8 @@ func checkAgainst(a *cli.App, report reporting, b baseline, o client.SchemaOptio
 	if err != nil {
 		return err
 	}
-	drops, breaks := r.DropsData && !slices.Contains(b.allow, "drops"), r.BreaksCallers && !slices.Contains(b.allow, "breaks")
+	drops := r.DropsData && !o.AllowDrops && !slices.Contains(b.allow, "drops")
+	breaks := r.BreaksCallers && !o.AllowBreaks && !slices.Contains(b.allow, "breaks")
 	switch {
 	case drops && breaks:
 		return errors.New("the change drops data and breaks callers; to rename something, use renamed_from; to accept the change, add --allow drops,breaks")

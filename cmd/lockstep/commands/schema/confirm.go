@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/router/api"
@@ -30,35 +28,34 @@ type dropsRefused struct {
 // putFunc sends a schema change.
 type putFunc func(client.SchemaOptions) (json.RawMessage, error)
 
-// putConfirmed makes a change after confirming its plan, unless yes is set. The change is conditional
+// putConfirmed makes a change once its harm is accepted, by flags or on a terminal. The change is conditional
 // on the schema version that was checked, so only the confirmed data is dropped. If that version has
 // changed, it starts over.
 func putConfirmed(ctx context.Context, a *cli.App, cl *client.Client, group string, o client.SchemaOptions, yes bool, put putFunc) (answer json.RawMessage, err error) {
-	if yes || o.DryRun {
-		if answer, err = put(o); !o.DryRun { // a check has them in its output
-			warnOfBreaks(a, group, answer, err)
-		}
-		return answer, err
+	if o.DryRun {
+		return put(o)
 	}
+	o = withYes(o, yes)
 	for {
-		answer, err = putCarefully(a, o, put)
+		answer, err = putCarefully(o, put)
 		p, refused := errors.AsType[*client.Problem](err)
-		if !refused || (p.Code != codeDrops || o.RefuseDrops) && (p.Code != codeBreaks || o.RefuseBreaks) {
-			warnOfBreaks(a, group, answer, err)
+		if !refused || p.Code != codeDrops && p.Code != codeBreaks {
+			listBreaks(a, group, answer)
 			return answer, err
 		}
 		var r dropsRefused
 		if err := cli.DecodeAnswer(p.Raw, &r); err != nil {
 			return nil, err
 		}
-		if !o.RefuseDrops || len(r.Plan.Lost) == 0 { // otherwise the next request is refused
-			if err := a.Confirm(r.destruction(ctx, cl, group)); err != nil {
+		if lacking := unaccepted(&r.Plan, o); lacking.any() {
+			if err := lacking.ask(a, o, r.destruction(ctx, cl, group), p); err != nil {
 				return nil, err
 			}
 		}
-		agreed := o
+		agreed := accepting(o, &r.Plan)
 		agreed.IfMatch = strconv.Quote(strconv.FormatUint(r.Dropping.Schema, 10))
-		if answer, err = put(agreed); err == nil && len(r.Plan.Lost) > 0 {
+		answer, err = put(agreed)
+		if err == nil && r.Plan.LosesData() {
 			noteLastRevision(a, &r, answer)
 		}
 		if o.IfMatch != "" || !client.HasCode(err, "changed") {
@@ -67,11 +64,10 @@ func putConfirmed(ctx context.Context, a *cli.App, cl *client.Client, group stri
 	}
 }
 
-// putCarefully sends a change so that it is refused if it needs a confirmation. A script only gets a
-// warning of breaks.
-func putCarefully(a *cli.App, o client.SchemaOptions, put putFunc) (json.RawMessage, error) {
-	o.RefuseDrops = o.RefuseDrops || o.Language == 0
-	if !o.RefuseBreaks && cli.IsInteractive(a.In) && cli.IsInteractive(a.Err) {
+// putCarefully refuses in so many words what is not allowed, because a node that is not upgraded yet would do it.
+func putCarefully(o client.SchemaOptions, put putFunc) (json.RawMessage, error) {
+	o.RefuseDrops = o.RefuseDrops || !o.AllowDrops && o.Language == 0
+	if !o.RefuseBreaks && !o.AllowBreaks {
 		asking := o
 		asking.RefuseBreaks = true
 		answer, err := put(asking)
@@ -85,23 +81,22 @@ func putCarefully(a *cli.App, o client.SchemaOptions, put putFunc) (json.RawMess
 
 // destruction describes the refused plan for the question.
 func (r *dropsRefused) destruction(ctx context.Context, cl *client.Client, group string) *cli.Destruction {
-	if len(r.Plan.Lost) == 0 {
-		return &cli.Destruction{Does: "breaks what depends on the schema of " + group, Name: group, Parts: schemaplan.Breakages(&r.Plan), Back: "--yes skips this question."}
+	losses := schemaplan.Losses(&r.Plan)
+	if losses == nil {
+		return &cli.Destruction{Does: "breaks what depends on the schema of " + group, Name: group, Parts: schemaplan.Breakages(&r.Plan), Back: noDataIsLost}
 	}
-	d := &cli.Destruction{Does: "drops data of " + group, Name: group, Back: restoreHint(ctx, cl, group, r)}
-	renamable := false
-	for _, l := range r.Plan.Lost {
-		renamable = renamable || isTableOrColumn(l)
-		d.Parts = append(d.Parts, l.Place+", "+schemaplan.Extent(l))
-	}
-	if renamable && len(r.Plan.Adds) > 0 {
+	d := &cli.Destruction{Does: "drops data of " + group, Name: group, Parts: losses, Back: restoreHint(ctx, cl, group, r)}
+	if slices.ContainsFunc(r.Plan.Lost, isTableOrColumn) && len(r.Plan.Adds) > 0 {
 		d.Back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
 	}
 	for _, line := range schemaplan.Breakages(&r.Plan) {
-		d.Parts = append(d.Parts, "warning: "+line)
+		d.Parts = append(d.Parts, "breaks: "+line)
 	}
 	return d
 }
+
+// noDataIsLost stands for the way back of a change that only breaks something.
+const noDataIsLost = "No data is dropped."
 
 // noteLastRevision prints the last revision with the dropped data, if the group advanced during the
 // confirmation.
@@ -122,9 +117,9 @@ func restoreHint(ctx context.Context, cl *client.Client, group string, r *dropsR
 	}
 	const restore = "To get %s back within a day: lockstep schema restore %s %s"
 	switch {
-	case r.Dropping.Kept:
+	case r.Dropping.Kept && len(drops) == len(schemaplan.Losses(&r.Plan)):
 		return fmt.Sprintf(restore, "it", group, name)
-	case len(drops) > 0 && len(drops) < len(r.Plan.Lost): // every format with topics or expiry keeps drops
+	case len(drops) > 0 && len(drops) < len(schemaplan.Losses(&r.Plan)): // every format with topics, expiry or conversions keeps drops
 		return fmt.Sprintf(restore, what, group, name) + "\nThe rest is not kept. " + historyHint(ctx, cl, group, r)
 	}
 	return historyHint(ctx, cl, group, r)
@@ -172,46 +167,15 @@ func historyHint(ctx context.Context, cl *client.Client, group string, r *dropsR
 
 const listBackupsTimeout = 10 * time.Second
 
-// refuseFlag is --drops or --breaks. Like the API's parameter, it has one value.
-type refuseFlag struct{ set *bool }
-
-func (f refuseFlag) Type() string { return "refuse" }
-
-func (f refuseFlag) String() string {
-	if f.set != nil && *f.set {
-		return "refuse"
-	}
-	return ""
-}
-
-func (f refuseFlag) Set(text string) error {
-	if *f.set = text == "refuse"; !*f.set {
-		return errors.New("write refuse")
-	}
-	return nil
-}
-
-func breaksFlag(c *cobra.Command, refuse *bool) {
-	c.Flags().Var(refuseFlag{refuse}, "breaks", "fail if the change breaks callers, roles, delayed calls, consumers or readers of the feed")
-}
-
-func refusalFlags(c *cobra.Command, o *client.SchemaOptions) {
-	c.Flags().Var(refuseFlag{&o.RefuseDrops}, "drops", "fail if the change drops or deletes data")
-	breaksFlag(c, &o.RefuseBreaks)
-}
-
-// warnOfBreaks prints what a change breaks to standard error, so that a script's log has it even if
-// the output is discarded. answer and err are the result of the request.
-func warnOfBreaks(a *cli.App, group string, answer json.RawMessage, err error) {
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == codeBreaks {
-		answer = p.Raw
-	}
+// listBreaks prints what an accepted change has broken to standard error, so that a script's log has it even if
+// the output is discarded.
+func listBreaks(a *cli.App, group string, answer json.RawMessage) {
 	var result schemaAnswer
 	if json.Unmarshal(answer, &result) != nil {
 		return
 	}
 	for _, line := range schemaplan.Breakages(&result.Plan) {
-		fmt.Fprintf(a.Err, "%s: warning: %s\n", group, cli.Plain(line))
+		fmt.Fprintf(a.Err, "%s: breaks: %s\n", group, cli.Plain(line))
 	}
 }
 

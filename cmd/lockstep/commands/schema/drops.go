@@ -21,8 +21,9 @@ import (
 
 func schemaRestore(a *cli.App) *cobra.Command {
 	var (
-		option client.RestoreDropOptions
-		yes    bool
+		option  client.RestoreDropOptions
+		consent client.SchemaOptions
+		yes     bool
 	)
 	c := command.Remote(a, &cobra.Command{
 		Use:   "restore GROUP TABLE[.COLUMN]",
@@ -52,10 +53,10 @@ such rows, a required column without a default becomes optional.`,
 			ctx, cancel := conn.Context(cmd)
 			defer cancel()
 			asked := option
-			asked.RefuseBreaks, asked.IfMatch = o.RefuseBreaks, o.IfMatch
+			asked.AllowBreaks, asked.RefuseBreaks, asked.IfMatch = o.AllowBreaks, o.RefuseBreaks, o.IfMatch
 			return cl.RestoreDrop(ctx, args[0], args[1], asked)
 		}
-		answer, err := putConfirmed(cmd.Context(), a, cl, args[0], client.SchemaOptions{RefuseBreaks: option.RefuseBreaks}, yes, restore)
+		answer, err := putConfirmed(cmd.Context(), a, cl, args[0], consent, yes, restore)
 		if err != nil {
 			return err
 		}
@@ -75,7 +76,7 @@ such rows, a required column without a default becomes optional.`,
 	c.Flags().StringVar(&option.As, "as", "", "give the table or column this `NAME`")
 	c.Flags().Uint64Var(&option.Revision, "revision", 0, "the `REVISION` of the drop, if the name was dropped more than once")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	breaksFlag(c, &option.RefuseBreaks)
+	breaksFlag(c, &consent)
 	return c
 }
 

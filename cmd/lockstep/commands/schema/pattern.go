@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -171,31 +172,43 @@ func (p *patternChange) names(wanted func(*groupChange) bool) (names []string) {
 	return names
 }
 
-// confirm asks once for all groups. As for a single one, a script only gets the list.
+// confirm gets one consent for all groups, and lets each group do the harm that its plan has shown.
 func (p *patternChange) confirm(yes bool) error {
-	d := &cli.Destruction{Does: "breaks what depends on the schemas of " + p.pattern, Name: p.pattern, Back: "--yes skips this question."}
-	drops := false
+	given := withYes(p.options, yes)
+	var lacking harm
 	for _, g := range p.groups {
-		plan := &g.checked.Plan
-		losses := schemaplan.Losses(plan)
-		if losses != nil && !drops && !yes {
-			drops = true
+		one := unaccepted(&g.checked.Plan, given)
+		lacking = harm{drops: lacking.drops || one.drops, breaks: lacking.breaks || one.breaks}
+	}
+	if lacking.any() {
+		if err := lacking.ask(p.App, given, p.destruction(), &client.Problem{Status: http.StatusConflict}); err != nil {
+			return err
+		}
+	}
+	for _, g := range p.groups {
+		g.options = accepting(withYes(g.options, yes), &g.checked.Plan)
+		if !lacking.any() {
+			listBreaks(p.App, g.Group, g.Answer)
+		}
+	}
+	return nil
+}
+
+func (p *patternChange) destruction() *cli.Destruction {
+	d := &cli.Destruction{Does: "breaks what depends on the schemas of " + p.pattern, Name: p.pattern, Back: noDataIsLost}
+	for _, g := range p.groups {
+		losses := schemaplan.Losses(&g.checked.Plan)
+		if losses != nil && d.Back == noDataIsLost {
 			d.Does, d.Back = "drops data of "+p.pattern, p.wayBack(g)
 		}
 		for _, loss := range losses {
 			d.Parts = append(d.Parts, g.Group+": "+loss)
 		}
-		for _, line := range schemaplan.Breakages(plan) {
-			d.Parts = append(d.Parts, g.Group+": warning: "+line)
-		}
-		if yes {
-			warnOfBreaks(p.App, g.Group, g.Answer, nil)
+		for _, line := range schemaplan.Breakages(&g.checked.Plan) {
+			d.Parts = append(d.Parts, g.Group+": breaks: "+line)
 		}
 	}
-	if yes || d.Parts == nil {
-		return nil
-	}
-	return p.Confirm(d)
+	return d
 }
 
 // wayBack says for one group how to get dropped data back. Only a refusal tells that.

@@ -54,7 +54,7 @@ collide in a unique index. It continues after --timeout; repeat the command to w
 	c.Flags().BoolVar(&s.all, "all", false, "switch all groups that have an earlier version")
 	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask for confirmation")
 	c.Flags().Uint32Var(&s.option.Language, "language", 0, "switch to this `VERSION` instead; programs without it can then no longer run the group")
-	breaksFlag(c, &s.option.RefuseBreaks)
+	breaksFlag(c, &s.option)
 	return c
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,8 @@ import (
 	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
+	"lockstep/engine/schema"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -51,11 +54,10 @@ func (w *watcher) apply(ctx context.Context, files dev.Files, doc []byte, unread
 	return step
 }
 
-// putAsking applies a document, and drops data only after a consent. That is for this document and
+// putAsking applies a document, and harms what the group stores only after a consent. That is for this document and
 // the version of the schema that it was compared with. If the version has changed, it asks again.
 func (w *watcher) putAsking(ctx context.Context, files dev.Files, doc []byte) watchStep {
 	for {
-		// Conversions and shorter retentions count only as breaks.
 		answer, err := w.put(ctx, doc, client.SchemaOptions{RefuseDrops: true, RefuseBreaks: true})
 		p, ok := errors.AsType[*client.Problem](err)
 		if !ok || p.Code != codeDrops && p.Code != codeBreaks {
@@ -69,7 +71,8 @@ func (w *watcher) putAsking(ctx context.Context, files dev.Files, doc []byte) wa
 			refusal.Plan = planOf(p.Raw)
 			return *refusal
 		}
-		answer, err = w.put(ctx, doc, client.SchemaOptions{IfMatch: strconv.Quote(strconv.FormatUint(r.Dropping.Schema, 10))})
+		checked := client.SchemaOptions{IfMatch: strconv.Quote(strconv.FormatUint(r.Dropping.Schema, 10))}
+		answer, err = w.put(ctx, doc, accepting(checked, &r.Plan))
 		if !client.HasCode(err, "changed") {
 			return w.stepOf(answer, err)
 		}
@@ -91,10 +94,19 @@ func (w *watcher) put(ctx context.Context, doc []byte, o client.SchemaOptions) (
 	return cl.PutSchema(ctx, group, doc, o)
 }
 
-// consent returns nil if a plan loses no data or the user agrees to it, and otherwise the step to report.
+// isStored reports whether a dependant is kept in the cluster. The others are the developer's own programs,
+// which change with the schema all the time.
+func isStored(d api.SchemaDependant) bool {
+	return d.Kind != schema.OnCallers && d.Kind != schema.OnFeed
+}
+
+// consent returns nil if a plan harms nothing that is stored or the user agrees to it, and otherwise the step to report.
 func (w *watcher) consent(ctx context.Context, files dev.Files, r *dropsRefused) *watchStep {
-	others := schemaplan.OtherLosses(&r.Plan)
-	if len(r.Plan.Lost)+len(others) == 0 {
+	status := codeDrops
+	if !r.Plan.LosesData() {
+		status = codeBreaks
+	}
+	if status == codeBreaks && !slices.ContainsFunc(r.Plan.Dependants, isStored) {
 		return nil
 	}
 	cl, err := w.cluster.Client()
@@ -103,14 +115,11 @@ func (w *watcher) consent(ctx context.Context, files dev.Files, r *dropsRefused)
 	}
 	group, server := w.cluster.Info().Group, w.cluster.Address()
 	d := r.destruction(ctx, cl, group)
-	if len(others) > 0 {
-		d.Back = historyHint(ctx, cl, group, r)
-	}
 	cl.Close()
-	loss := "drops data of " + group + ":\n  " + strings.Join(append(others, d.Parts...), "\n  ")
+	loss := d.Does + ":\n  " + strings.Join(d.Parts, "\n  ")
 	if w.project.JSON || !w.a.CanAsk() {
-		command := cli.CommandLine("lockstep", "schema", "apply", group, w.project.Schema, "--server", server)
-		return &watchStep{Step: "schema", Status: codeDrops, Detail: "not applied, because it " + loss + "\nTo apply it: " + command}
+		command := cli.CommandLine("lockstep", "schema", "apply", group, w.project.Schema, "--server", server, "--yes")
+		return &watchStep{Step: "schema", Status: status, Detail: "not applied, because it " + loss + "\nTo apply it: " + command}
 	}
 	question := fmt.Sprintf("This %s\n%s\nFor this cluster, commands need --server %s.\nType %s to apply it, or press Enter to skip: ", loss, d.Back, server, group)
 	typed, err := w.ask(ctx, files, question)
@@ -120,7 +129,7 @@ func (w *watcher) consent(ctx context.Context, files dev.Files, r *dropsRefused)
 	case typed == nil || !w.project.Scan().SameSchema(files):
 		return &watchStep{Step: "schema", Status: statusWithdrawn, Detail: "not applied, because it was saved again"}
 	case *typed != group:
-		return &watchStep{Step: "schema", Status: codeDrops, Detail: "not applied, and nothing was dropped; to be asked again, save the schema"}
+		return &watchStep{Step: "schema", Status: status, Detail: "not applied, and nothing was dropped; to be asked again, save the schema"}
 	}
 	return nil
 }

@@ -169,7 +169,10 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 		}
 	}
 	p.warnOfRoles(c)
-	o.RefuseDrops, o.RefuseBreaks = len(schemaplan.Losses(c.Plan)) == 0, p.o.RefuseBreaks
+	// The question about the whole plan is the consent. A loss has passed --drops in the rehearsal.
+	o.AllowDrops = schemaplan.Losses(c.Plan) != nil
+	o.RefuseDrops = !o.AllowDrops
+	o.AllowBreaks, o.RefuseBreaks = !p.o.RefuseBreaks, p.o.RefuseBreaks
 	c.send = func(ctx context.Context) ([]string, error) {
 		_, err := p.cluster.cl.PutSchema(ctx, c.Name, c.is.source, o)
 		return nil, err

@@ -31,9 +31,9 @@ func Lines(plan *api.SchemaPlan, withBreaks bool) (lines []string) {
 			if !holdsData(name) {
 				after = ""
 			}
-			if part.what == "changes" && recomputes(plan, name) {
+			if part.what == "changes" && plan.Recomputes(name) {
 				after = ": it is computed again in every row"
-			} else if part.what == "changes" && isColumn(name) {
+			} else if part.what == "changes" && api.IsColumnPlace(name) {
 				after = ": its value is replaced in every row"
 			}
 			for _, l := range plan.Lost {
@@ -72,18 +72,7 @@ func Lines(plan *api.SchemaPlan, withBreaks bool) (lines []string) {
 // doesn't list them as lost.
 func holdsData(place string) bool {
 	section, name, _ := strings.Cut(place, ".")
-	return section == "topics" || section == "tables" && !strings.Contains(name, ".") || isColumn(place)
-}
-
-func isColumn(place string) bool {
-	parts := strings.Split(place, ".")
-	return len(parts) == 4 && parts[0] == "tables" && parts[2] == "columns"
-}
-
-// recomputes reports whether a changed place is a computed column. That loses nothing, because a column
-// with values of its own can't become one.
-func recomputes(plan *api.SchemaPlan, place string) bool {
-	return slices.ContainsFunc(plan.Passes, func(p api.SchemaPass) bool { return slices.Contains(p.For, place+".computed") })
+	return section == "topics" || section == "tables" && !strings.Contains(name, ".") || api.IsColumnPlace(place)
 }
 
 // IsTopic reports whether the loss is that of a whole topic.
@@ -138,10 +127,8 @@ func OtherLosses(p *api.SchemaPlan) (parts []string) {
 			parts = append(parts, place+", with all its data")
 		}
 	}
-	for _, place := range p.Changes {
-		if isColumn(place) && !recomputes(p, place) {
-			parts = append(parts, place+", whose values are replaced by a conversion")
-		}
+	for _, place := range p.Conversions() {
+		parts = append(parts, place+", whose values are replaced by a conversion")
 	}
 	for _, d := range p.Dependants {
 		if d.Kind == schema.OnMessages {

@@ -112,10 +112,10 @@ func (tr *trial) changeSchema() {
 	tr.schema.Renamed, tr.schema.Conversions = oneIn(tr.random, 3), tr.random.IntN(2)
 	tr.note("the schema becomes %+v", tr.schema)
 	for _, w := range tr.worlds() {
-		w.must("PUT", "schema", render(tr.t, "schema", tr.schema))
+		w.must("PUT", "schema?drops=allow&breaks=allow", render(tr.t, "schema", tr.schema))
 	}
 	if before.Remark && !tr.schema.Remark {
-		tr.administer(bolt, asAdmin("POST", "schema/"+pick(tr.random, []string{"purge", "restore"})+"?name=orders.remark", ""))
+		tr.administer(bolt, asAdmin("POST", "schema/"+pick(tr.random, []string{"purge?", "restore?breaks=allow&"})+"name=orders.remark", ""))
 	}
 }
 

@@ -1,0 +1,94 @@
+package schema
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/schemaplan"
+	"lockstep/router/api"
+	"lockstep/router/client"
+)
+
+// consentFlag is --drops or --breaks. Without it, a terminal asks, and a script is refused.
+type consentFlag struct{ allow, refuse *bool }
+
+func (f consentFlag) Type() string { return "allow|refuse" }
+
+func (f consentFlag) String() string {
+	switch {
+	case f.allow != nil && *f.allow:
+		return string(api.ConsentAllow)
+	case f.refuse != nil && *f.refuse:
+		return string(api.ConsentRefuse)
+	}
+	return ""
+}
+
+func (f consentFlag) Set(text string) error {
+	*f.allow = api.Consent(text) == api.ConsentAllow
+	*f.refuse = api.Consent(text) == api.ConsentRefuse
+	if !*f.allow && !*f.refuse {
+		return errors.New("write allow or refuse")
+	}
+	return nil
+}
+
+func breaksFlag(c *cobra.Command, o *client.SchemaOptions) {
+	c.Flags().Var(consentFlag{&o.AllowBreaks, &o.RefuseBreaks}, "breaks", "what to do if the change breaks callers, roles, delayed calls, consumers or readers of the feed")
+}
+
+func consentFlags(c *cobra.Command, o *client.SchemaOptions) {
+	c.Flags().Var(consentFlag{&o.AllowDrops, &o.RefuseDrops}, "drops", "what to do if the change drops, deletes or converts data")
+	breaksFlag(c, o)
+}
+
+// withYes lets --yes allow all that no other flag refuses.
+func withYes(o client.SchemaOptions, yes bool) client.SchemaOptions {
+	if yes {
+		o.AllowDrops, o.AllowBreaks = !o.RefuseDrops, !o.RefuseBreaks
+	}
+	return o
+}
+
+// accepting returns the options that allow the kinds of harm that a plan does, and no others.
+func accepting(o client.SchemaOptions, plan *api.SchemaPlan) client.SchemaOptions {
+	o.AllowDrops = o.AllowDrops || schemaplan.Losses(plan) != nil
+	o.AllowBreaks = o.AllowBreaks || plan.BreaksOthers()
+	return o
+}
+
+// harm has the kinds of harm that still need a consent.
+type harm struct{ drops, breaks bool }
+
+func unaccepted(plan *api.SchemaPlan, o client.SchemaOptions) harm {
+	refusesAnyBreak := o.RefuseBreaks && len(plan.Dependants) > 0
+	return harm{
+		drops:  !o.AllowDrops && schemaplan.Losses(plan) != nil,
+		breaks: refusesAnyBreak || !o.AllowBreaks && plan.BreaksOthers(),
+	}
+}
+
+func (h harm) any() bool { return h.drops || h.breaks }
+
+// ask gets the consent of a person. In a script, or if a flag refuses the harm, it lists the harm and returns the refusal.
+func (h harm) ask(a *cli.App, o client.SchemaOptions, d *cli.Destruction, refusal *client.Problem) error {
+	isRefused := h.drops && o.RefuseDrops || h.breaks && o.RefuseBreaks
+	if !isRefused && a.HasPerson() {
+		return a.Confirm(d)
+	}
+	a.Describe(d)
+	var flags []string
+	refusal.Code = codeBreaks
+	if h.drops {
+		refusal.Code = codeDrops
+		flags = append(flags, "--drops=allow")
+	}
+	if h.breaks {
+		flags = append(flags, "--breaks=allow")
+	}
+	refusal.Detail = "nothing was changed; to accept the change, give " + strings.Join(flags, " and ")
+	return refusal
+}
