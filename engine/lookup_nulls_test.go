@@ -26,7 +26,7 @@ func teamsLab(t *testing.T, format uint32) *lab {
 	return l
 }
 
-// Language 8 must replay as it is, and gets a warning wherever its result differs.
+// Language 8 must replay as it is, and has a breach wherever its result differs.
 func TestALookupsNullEqualsNoColumn(t *testing.T) {
 	old, now := teamsLab(t, engine.FormatUpkeep), teamsLab(t, engine.FormatTenants)
 	for _, c := range []struct{ when, before, want string }{
@@ -62,9 +62,9 @@ func TestALookupsNullEqualsNoColumn(t *testing.T) {
 		}
 		r, _ := access.ParseStored(lang.NewestVersion, old.roles["ann"])
 		differs := c.before != c.want
-		warnings, plan := r.Warnings(old.machine.Compiled(), true, "it"), r.Broken(old.machine.Compiled(), now.machine.Compiled())
-		if (len(warnings) > 0) != differs || (len(plan) > 0) != differs || len(r.Warnings(now.machine.Compiled(), true, "it")) > 0 {
-			t.Errorf("%s: the warnings are %q, and the upgrade says %q", c.when, warnings, plan)
+		breaches, plan := r.Breaches(old.machine.Compiled()), r.Broken(old.machine.Compiled(), now.machine.Compiled())
+		if (len(breaches) > 0) != differs || (len(plan) > 0) != differs || len(r.Breaches(now.machine.Compiled())) > 0 {
+			t.Errorf("%s: the breaches are %v, and the upgrade says %q", c.when, breaches, plan)
 		}
 	}
 }

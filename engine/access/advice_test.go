@@ -65,31 +65,11 @@ const (
 	ownTickets = membership + "read: [{table: tickets, when: m != null}]\n"
 )
 
-func TestWarningsOfCallsWithoutTheConditionsOfTheirRole(t *testing.T) {
-	s := board(t, lang.NewestVersion, boardSchema)
-	const titles, closes = "procedures.titles: this role reaches all rows of tickets", "procedures.close: this role reaches all rows of tickets"
-	for rules, want := range map[string][]string{
-		ownTickets + "call: [titles]":                                                            {titles},
-		ownTickets + "call: ['*']":                                                               {closes, titles},
-		ownTickets + "call: [{procedure: titles, when: 'true'}]":                                 nil,
-		ownTickets + "call: [{procedure: titles, rows: {tickets: m != null}}]":                   nil,
-		membership + "call: [titles, {procedure: close, rows: {tickets: m != null}}]":            {titles},
-		"read: [{table: tickets, when: row.n > 0}]\ncall: [titles]":                              nil,
-		"read: [{table: members, when: row.user == caller.name}]\ncall: [titles]":                nil,
-		"read: ['*']\nwrite: [{table: tickets, when: row.tenant == caller.name}]\ncall: ['*']":   {closes},
-		ownTickets + "write: [tickets]\ncall: ['*']":                                             nil,
-		ownTickets + "call: [{procedure: close, rows: {members: m != null}}]":                    {"procedures.close: it never uses members", closes},
-		"call: [{procedure: close, rows: {members: row.user == caller.name, tickets: 'false'}}]": {"procedures.close: it never uses members"},
-	} {
-		wantEach(t, rules, roleWith(t, rules).Warnings(s, true, "this role"), want)
-	}
-}
-
 func TestFilesOfARoleWithLookupsNeedACondition(t *testing.T) {
 	s := board(t, lang.NewestVersion, boardSchema)
 	role := func(when string) *Role { return roleWith(t, ownTickets+"files: {read: [a/]"+when+"}") }
-	wantEach(t, "no condition", role("").Warnings(s, true, "this role"), []string{"files: this role keeps its files"})
-	wantEach(t, "intended", role(", when: 'true'").Warnings(s, true, "this role"), nil)
+	wantEach(t, "no condition", breachesOf(role(""), s), []string{"files: this role keeps its files"})
+	wantEach(t, "intended", breachesOf(role(", when: 'true'"), s), nil)
 	wantEach(t, "the lookup of rows", role(", when: m != null").Check(s, s.Env()), []string{"add a lookup whose key uses only caller"})
 	for when, want := range map[string]bool{"caller.name == 'ann'": true, "caller.name == 'bob'": false, "m != null": false, "nonsense": false} {
 		document, _ := role(", when: " + when).MarshalJSON()

@@ -112,7 +112,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	if ps == nil {
 		ps = new(tree.Problems)
 	}
-	out := &rights{emit: r.Emit, functions: r.Functions, appends: r.Append, consume: r.Consume, files: r.Files}
+	out := &rights{emit: r.Emit, functions: r.Functions, appends: r.Append, consume: r.Consume, files: r.Files.in(env.Version())}
 	if out.personal = env.Version() >= lang.UpkeepVersion && r.Files.Personal(); s == nil {
 		return out
 	}

@@ -36,6 +36,9 @@
 // need permission for each. Scans skip hidden rows, while requests for a particular hidden row are denied.
 // A call among inline steps is judged like a direct one, when its params are known.
 //
+// So a procedure can get around the conditions of other rules. [Role.Breaches] finds such cases, and
+// nodes refuse a new role or schema that has one, until its author states the intent.
+//
 // A session may name a [User], whom conditions see as caller.user. They may also use a [Lookup].
 //
 // The fields of a role belong to a language version, like expressions (ParseIn). So programs

@@ -36,7 +36,7 @@ func (j *Judge) reserved(rq *Request) bool {
 	})
 }
 
-// FileRules lists the beginnings of the paths that a role permits; All stands for every path. The
+// FileRules lists the folders whose paths a role permits; All stands for every path. The
 // right to write includes reading and removing.
 type FileRules struct {
 	Read  []string `json:"read,omitempty"`
@@ -68,6 +68,29 @@ func readFileRules(at tree.Cursor, conditions *int) (r FileRules) {
 
 // Empty reports whether the rules permit nothing.
 func (r FileRules) Empty() bool { return len(r.Read)+len(r.Write) == 0 }
+
+// asFolder returns a prefix with a slash at its end, so that clinics/1 doesn't cover clinics/10.
+func asFolder(prefix string) string {
+	if prefix == All || strings.HasSuffix(prefix, "/") {
+		return prefix
+	}
+	return prefix + "/"
+}
+
+// in returns the rules as a language reads them. Only a role that an earlier release has stored can lack
+// a slash. In earlier languages its prefix stays plain text, because their logs must replay.
+func (r FileRules) in(language uint32) FileRules {
+	if language < lang.SafetyVersion {
+		return r
+	}
+	folders := func(prefixes []string) (all []string) {
+		for _, prefix := range prefixes {
+			all = append(all, asFolder(prefix))
+		}
+		return all
+	}
+	return FileRules{Read: folders(r.Read), Write: folders(r.Write), When: r.When}
+}
 
 // callerMark begins a segment of a prefix that stands for the user or a claim.
 const callerMark = "{caller."

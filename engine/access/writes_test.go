@@ -43,14 +43,14 @@ func TestAdviceNeverHidesRowsFromACheck(t *testing.T) {
 		"book" + rows + writes: {blind},
 		"soon" + rows:          {blind},
 		"note" + rows:          {blind + "remove it from rows"},
-		"count" + writes:       {"it never writes to bookings", "reaches all rows of bookings"},
+		"count" + writes:       {"reaches all rows of bookings"},
 		"unbound" + writes:     {"hidden will run as the group"},
 
 		"book" + rows + ", writes: {bookings: 'true'}": nil,
 		"note" + rows + ", writes: {bookings: 'true'}": nil,
 	} {
 		rules := fmt.Sprintf("read: [{table: bookings, when: row.user == caller.user}]\ncall: [{procedure: %s}]", call)
-		wantEach(t, call, roleWith(t, rules).Warnings(s, true, "this role"), want)
+		wantEach(t, call, breachesOf(roleWith(t, rules), s), want)
 	}
 }
 

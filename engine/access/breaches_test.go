@@ -1,0 +1,157 @@
+package access
+
+import (
+	"strings"
+	"testing"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+)
+
+func textsOf(breaches []Breach) (all []string) {
+	for _, b := range breaches {
+		all = append(all, b.Text("this role"))
+	}
+	return all
+}
+
+func breachesOf(r *Role, s *program.Compiled) []string { return textsOf(r.Breaches(s)) }
+
+func TestACallNeedsTheConditionsOfItsRole(t *testing.T) {
+	s := board(t, lang.NewestVersion, boardSchema)
+	const (
+		titles   = "procedures.titles: this role reaches all rows of tickets"
+		closes   = "procedures.close: this role reaches all rows of tickets"
+		ofParams = "lookups: {p: {table: members, key: [params.tenant, caller.user]}}\nread: [{table: tickets, when: row.n > 0}]\n"
+	)
+	for _, c := range []struct {
+		rules string
+		want  []string
+	}{
+		{ownTickets + "call: [titles]", []string{titles}},
+		{ownTickets + "call: ['*']", []string{closes, titles}},
+		{ownTickets + "call: ['*', {procedure: titles, when: 'true'}]", []string{closes}},
+		{ownTickets + "call: ['*', {procedure: titles, rows: {tickets: m != null}}]", []string{closes, titles}},
+		{ownTickets + "call: [{procedure: titles, when: 'true'}]", nil},
+		{ownTickets + "call: [{procedure: titles, when: 'false'}]", nil},
+		{ownTickets + "call: [{procedure: titles, rows: {tickets: m != null}}]", nil},
+		{ownTickets + "call: [{procedure: titles, rows: {gone: 'false'}}]", nil}, // it permits nothing
+		{membership + "call: [titles, {procedure: close, rows: {tickets: m != null}}]", []string{titles}},
+		{"read: [{table: tickets, when: row.n > 0}]\ncall: [titles]", []string{titles}},
+		{"read: [{table: tickets, when: 'true'}]\ncall: ['*']", nil},
+		{"read: [{table: members, when: row.user == caller.name}]\ncall: [titles]", nil},
+		{"read: ['*']\nwrite: [{table: tickets, when: row.tenant == caller.name}]\ncall: ['*']", []string{closes}},
+		{ownTickets + "write: [tickets]\ncall: ['*']", nil},
+
+		// Only a when that chooses the params by the caller stands for a condition on rows.
+		{ownTickets + "call: [{procedure: close, when: params.tenant != 'root'}]", []string{`or rows: {tickets: "true"} if that is intended`}},
+		{ownTickets + "call: [{procedure: close, when: has(caller.user)}]", []string{closes}},
+		{ownTickets + "call: [{procedure: close, when: params.tenant != 'root', rows: {tickets: 'true'}}]", nil},
+		{ownTickets + "call: [{procedure: close, when: params.tenant == caller.claims.tenant}]", nil},
+		{ofParams + "call: [{procedure: close, when: p != null}]", nil},
+
+		{ownTickets + "call: [{procedure: close, rows: {members: m != null}}]", []string{closes}},
+		{"call: [{procedure: close, rows: {members: row.user == caller.name}}]", []string{"it never uses members, so that condition of this role"}},
+		{"call: [{procedure: close, rows: {members: row.user == caller.name, tickets: 'false'}}]", nil},
+	} {
+		wantEach(t, c.rules, breachesOf(roleWith(t, c.rules), s), c.want)
+	}
+}
+
+func TestAnIdleConditionBesideTheRightOneIsOnlyOdd(t *testing.T) {
+	s := board(t, lang.NewestVersion, boardSchema)
+	const rules = "call: [{procedure: close, rows: {members: row.user == caller.name, tickets: 'false'}}]"
+	wantEach(t, rules, roleWith(t, rules).Warnings(s, true, "this role"), []string{"procedures.close: it never uses members"})
+}
+
+const detoursSchema = `
+tables:
+  folders: {key: [id], columns: {id: {type: int}}}
+  notes: {key: [id], columns: {id: {type: int, references: folders, on_delete: cascade}, owner: {type: string}}}
+procedures:
+  cascade: {body: "delete folders[1]"}
+  wipe: {private: true, body: "delete notes[1]"}
+  relay: {private: true, body: "later wipe() in 1s id 'b'"}
+  as_group: {body: "later wipe() in 1s id 'a'"}
+  twice: {body: "later relay() in 1s id 'a' run_as caller"}
+  as_caller: {body: "later wipe() in 1s id 'a' run_as caller"}
+  meant: {body: "later wipe() in 1s id 'a' run_as group"}
+  pay: {params: {amount: int}, body: "upsert folders {id: params.amount}"}
+  pay_more: {body: "call pay(amount: 1000)"}
+  pay_soon: {body: "later pay(amount: 1000) in 1s id 'a'"}
+  queue: {private: true, body: "later pay(amount: 1000) in 1s id 'b'"}
+  pay_later: {body: "later queue() in 1s id 'a'"}`
+
+func TestNoDetourGetsAroundACondition(t *testing.T) {
+	s := board(t, lang.NewestVersion, detoursSchema)
+	const (
+		own     = "write: [{table: notes, when: row.owner == caller.user}]\n"
+		small   = "{procedure: pay, when: params.amount < 50}"
+		reaches = "reaches all rows of notes"
+		escapes = "wipe will run as the group, without the condition that this role has on the rows of notes"
+		skips   = "it calls pay without the when that this role has"
+	)
+	for _, c := range []struct {
+		rules string
+		want  []string
+	}{
+		{own + "call: [cascade]", []string{reaches}},
+		{own + "call: [{procedure: cascade, rows: {notes: row.owner == caller.user}}]", nil},
+		{own + "call: [as_group]", []string{escapes}},
+		{own + "call: [{procedure: as_group, when: 'true'}]", nil},
+		{own + "call: [{procedure: as_group, rows: {notes: row.owner == caller.user}}]", []string{escapes}},
+		{own + "call: [{procedure: twice, rows: {notes: row.owner == caller.user}}]", []string{"procedures.relay.steps[0]: " + escapes}},
+		{own + "call: [as_caller]", []string{reaches}},
+		{own + "call: [{procedure: as_caller, rows: {notes: row.owner == caller.user}}]", nil},
+		{own + "call: [meant]", nil},
+		{"call: [pay_more, " + small + "]", []string{skips}},
+		{"call: [pay_later, " + small + "]", []string{skips}},
+		{"call: [pay_soon, " + small + "]", nil}, // the later step checks the when
+		{"call: [{procedure: pay_more, when: 'true'}, " + small + "]", nil},
+		{"call: [pay_more, pay]", nil},
+		{"call: ['*', " + small + "]", []string{`procedures.pay: the rule "*" of this role permits it without the when`, skips, skips}},
+	} {
+		wantEach(t, c.rules, breachesOf(roleWith(t, c.rules), s), c.want)
+	}
+}
+
+func TestOnlyWhatASchemaChangeCausesCountsAgainstIt(t *testing.T) {
+	old := board(t, lang.NewestVersion, boardSchema)
+	r := roleWith(t, ownTickets+"call: ['*']\nfiles: {read: [a]}")
+	wantEach(t, "the first schema", textsOf(r.NewBreaches(nil, old)), []string{"procedures.close", "procedures.titles"})
+	for _, c := range []struct {
+		name, from, to string
+		want           []string
+	}{
+		{"another step", `body: "scan`, `body: "let a = 1\nscan`, nil},
+		{"a rename", "titles: {", "list: {renamed_from: titles, ", nil},
+		{"a new procedure", "procedures:", "procedures:\n  peek: {body: \"get tickets['a', 1]\"}", []string{"procedures.peek"}},
+		{"a read that becomes a write", `body: "scan`, `body: "delete tickets['a', 1]\nscan`, []string{"procedures.titles"}},
+	} {
+		next := board(t, lang.NewestVersion, strings.Replace(boardSchema, c.from, c.to, 1))
+		wantEach(t, c.name, textsOf(r.NewBreaches(old, next)), c.want)
+	}
+}
+
+func TestARefusalNamesItsLineInTheRole(t *testing.T) {
+	r := roleWith(t, ownTickets+"call:\n  - {procedure: close, when: 'true'}\n  - titles\nfiles: {read: [a], when: 'true'}")
+	wantEach(t, "", r.Refusals(board(t, lang.NewestVersion, boardSchema)), []string{"files (line 7): the prefix", "call[1] (line 6): procedures.titles"})
+}
+
+func TestAPrefixOfFilesEndsAtASlash(t *testing.T) {
+	for prefix, want := range map[string][]string{
+		"clinics/1": {`write "clinics/1/"`}, "{caller.user}/a": {`write "{caller.user}/a/"`}, "clinics/1/": nil, "*": nil,
+	} {
+		for _, right := range []string{"read", "write"} {
+			wantEach(t, prefix, breachesOf(roleWith(t, "files: {"+right+": ['"+prefix+"']}"), nil), want)
+		}
+	}
+	stored := &Table{On: true, Roles: []string{"{role: r, files: {write: [clinics/1]}}"}, Callers: []Caller{{ID: "1", Name: "ann", Roles: []string{"r"}}}}
+	for language, neighbour := range map[uint32]bool{lang.TenantsVersion: true, lang.SafetyVersion: false} {
+		s := board(t, language, boardSchema)
+		writes := NewJudge(stored, s, s.Env(), true).WritableFiles(Who{Name: "ann", Token: "1"}, 0, "")
+		if !writes("clinics/1/scan") || writes("clinics/10/scan") != neighbour {
+			t.Errorf("language %d: its own folder %t, its neighbour's %t", language, writes("clinics/1/scan"), writes("clinics/10/scan"))
+		}
+	}
+}
