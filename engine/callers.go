@@ -211,10 +211,10 @@ func (c calledInline) Later(call *program.Call) (*program.Abort, error) {
 	return c.executor.Later(call)
 }
 
-func (c calledInline) Forget(id string) (bool, *program.Abort, error) {
+func (c calledInline) Forget(id string, shared bool) (bool, *program.Abort, error) {
 	c.asker.inline = false
 	defer func() { c.asker.inline = true }()
-	return c.executor.Forget(id)
+	return c.executor.Forget(id, shared)
 }
 
 // senderOf returns what an outcome records about the sender of an item.

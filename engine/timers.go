@@ -146,13 +146,28 @@ func (a *asker) actsForAll() bool {
 	return unrestricted && a.Who.User().Name == ""
 }
 
-// mayEnd reports whether the asker may replace or forget a delayed call. A call that runs as the group
-// may end only those that its cause could.
-func (a *asker) mayEnd(old *program.Call) bool {
+// tenant returns the user or the caller with a custom role for whom the asker acts. A call that runs as
+// the group acts for the one who has caused it.
+func (a *asker) tenant() (by access.Actor, found bool) {
 	if cause, found := access.CauseOf(a.asGroup); found {
-		return !access.RunsAsAnother(old.Sender, cause)
+		return cause, true
 	}
-	return a.actsForAll() || !access.RunsAsAnother(old.Sender, a.Actor())
+	return a.Actor(), !a.actsForAll()
+}
+
+// mayEnd checks that the asker may replace or forget a delayed call. shared is that of the step.
+func (e *executor) mayEnd(old *program.Call, shared bool) *program.Abort {
+	by, isTenant := e.asker.tenant()
+	switch {
+	case !isTenant || shared || e.callers.format < FormatTenants:
+	case e.machine.language >= lang.SafetyVersion && access.BelongsToAnother(old.Sender, by):
+		return &program.Abort{Code: access.Code, Message: "the delayed call with this id belongs to another caller, or has other claims; " +
+			"put the tenant or the user into the id, or add shared to the procedure's step if several callers are meant to use it"}
+	case access.RunsAsAnother(old.Sender, by):
+		return &program.Abort{Code: access.Code, Message: "the delayed call with this id runs as another caller, or with other claims; " +
+			"all callers share these ids, so put the tenant or the user into them; a writer without a user can end any call"}
+	}
+	return nil
 }
 
 // mayDelay checks that the caller could make a call itself. A call that runs as the group escapes the
@@ -196,7 +211,7 @@ func (e *executor) Later(c *program.Call) (*program.Abort, error) {
 	if abort := e.mayDelay(c); abort != nil {
 		return abort, nil
 	}
-	_, abort, err := e.replaceCall(c.ID, c)
+	_, abort, err := e.replaceCall(c.ID, c, c.Shared)
 	return abort, err
 }
 
@@ -214,12 +229,14 @@ func (e *executor) groupSender() string {
 }
 
 // Forget deletes the call of a forget step.
-func (e *executor) Forget(id string) (bool, *program.Abort, error) { return e.replaceCall(id, nil) }
+func (e *executor) Forget(id string, shared bool) (bool, *program.Abort, error) {
+	return e.replaceCall(id, nil, shared)
+}
 
 // replaceCall gives an id to another call, or to none. The schema decides which ids its procedures
 // use. A caller's own steps can only take the id of a call that the caller could have made.
-// A user never takes the id of a call that runs as somebody else.
-func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *program.Abort, err error) {
+// A user takes the id of somebody else's call only if the step says that it is shared.
+func (e *executor) replaceCall(id string, c *program.Call, shared bool) (found bool, abort *program.Abort, err error) {
 	e.parts.timer(id)
 	if r := e.parts.prepared; r != nil {
 		r.Timers = append(r.Timers, participant.Write{Key: []byte(id), Value: timer.EncodeCall(c)})
@@ -237,9 +254,10 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 				return refused
 			}
 		}
-		if found && e.callers.format >= FormatTenants && !e.asker.mayEnd(&old.Call) {
-			return &program.Abort{Code: access.Code, Message: "the delayed call with this id runs as another caller, or with other claims; " +
-				"all callers share these ids, so put the tenant or the user into them; a writer without a user can end any call"}
+		if found {
+			if refused := e.mayEnd(&old.Call, shared); refused != nil {
+				return refused
+			}
 		}
 		w.Replace(old, c)
 		if c != nil && !found && e.tx.Due.IsNull() {

@@ -193,7 +193,7 @@ func (v *View) Ack(*schema.Topic, string, string) (*program.Abort, error) { retu
 func (v *View) Later(*program.Call) (*program.Abort, error) { return nil, errReadOnly }
 
 // Forget returns an error, because queries have no steps that write.
-func (v *View) Forget(string) (bool, *program.Abort, error) { return false, nil, errReadOnly }
+func (v *View) Forget(string, bool) (bool, *program.Abort, error) { return false, nil, errReadOnly }
 
 // Revision returns the snapshot's revision.
 func (v *View) Revision() int64 { return int64(v.pos.Revision) }

@@ -3,6 +3,7 @@ package access
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/engine/record"
@@ -55,6 +56,22 @@ func RunsAsAnother(stored string, by Actor) bool {
 	}
 	owner := ActorOf(stored)
 	return owner != by && (owner.isUser() || by.isUser())
+}
+
+// BelongsToAnother reports whether a delayed call runs as, or was caused by, somebody else than a user or a caller
+// with a custom role. For a user, that includes the calls of the group and of writers, which may be for another tenant.
+func BelongsToAnother(stored string, by Actor) bool {
+	if owner := ActorOf(stored); owner != (Actor{}) {
+		return owner != by
+	}
+	causeIsLost := strings.HasPrefix(stored, boundedGroup) // format 8 didn't record it, and it may be this user
+	return by.isUser() && !causeIsLost
+}
+
+// CausesDiffer reports whether two delayed calls are known to belong to different callers.
+func CausesDiffer(stored, other string) bool {
+	a, b := ActorOf(stored), ActorOf(other)
+	return a != b && a != Actor{} && b != Actor{}
 }
 
 // ActorOf returns the caller that a delayed call runs as, or else the one that has caused it, if that is known.

@@ -55,6 +55,7 @@ var histories = []history{
 	{"users", makeUsers},
 	{"conditions", makeConditions},
 	{"tenants", makeTenants},
+	{"shared-calls", makeSharedCalls},
 	{"restored-calls", makeRestoredCalls},
 	{"forgotten-calls", makeForgottenCalls},
 	{"losses", makeLosses},

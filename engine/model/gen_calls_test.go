@@ -118,7 +118,15 @@ func (p *writer) later(callee *procedure) doc {
 	} else {
 		b["in"] = p.delay()
 	}
-	return p.invoke(b, "call", callee)
+	return p.invoke(p.maybeShared(b), "call", callee)
+}
+
+// maybeShared shares the id of some steps. Without callers, that must change nothing.
+func (p *writer) maybeShared(b doc) doc {
+	if !p.inline && p.one(4) {
+		b["shared"] = true
+	}
+	return b
 }
 
 func (p *writer) delay() string {
@@ -127,7 +135,7 @@ func (p *writer) delay() string {
 
 func (p *writer) forget() doc {
 	name := p.fresh()
-	b := doc{"id": p.callID(), "as": name}
+	b := p.maybeShared(doc{"id": p.callID(), "as": name})
 	p.paths = append(p.paths, path{src: name, kind: "bool"})
 	return b
 }

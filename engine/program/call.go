@@ -29,6 +29,8 @@ type Call struct {
 	// there is one. They are stored only as a part of Sender.
 	AsCaller bool
 	Within   *Call
+	// Shared lets the step replace another caller's call. It is not stored.
+	Shared bool
 }
 
 // BySchema is the Sender of a call that a procedure or a schedule makes. Only such a call reaches a

@@ -165,7 +165,9 @@ func (m *memory) Later(c *program.Call) (*program.Abort, error) {
 }
 
 // Forget finds only the call "pending".
-func (m *memory) Forget(id string) (bool, *program.Abort, error) { return id == "pending", nil, nil }
+func (m *memory) Forget(id string, _ bool) (bool, *program.Abort, error) {
+	return id == "pending", nil, nil
+}
 
 // table returns all rows of a table in key order.
 func (m *memory) table(name string) []value.Value {

@@ -102,8 +102,8 @@ type State interface {
 	Ack(t *schema.Topic, consumer, receipt string) (*Abort, error)
 	// Later stores a delayed call. It replaces one with the same id.
 	Later(c *Call) (*Abort, error)
-	// Forget deletes a delayed call, and reports whether there was one.
-	Forget(id string) (bool, *Abort, error)
+	// Forget deletes a delayed call, and reports whether there was one. shared is as in a Call.
+	Forget(id string, shared bool) (bool, *Abort, error)
 }
 
 // The system's codes of aborts.

@@ -14,6 +14,7 @@ type laterStep struct {
 	at       string
 	id, when *lang.Expr // when is a duration or a timestamp
 	runAs    string
+	shared   bool
 	invocation
 }
 
@@ -33,7 +34,8 @@ func (s *laterStep) run(r *run) (*Abort, error) {
 	if abort != nil {
 		return abort, nil
 	}
-	call.ID, call.DueMillis, call.AsCaller = id, due, s.runAs == AsCaller
+	call.ID, call.DueMillis = id, due
+	call.AsCaller, call.Shared = s.runAs == AsCaller, s.shared
 	abort, err := r.st.Later(&call)
 	return placed(s.at, abort), err
 }
@@ -83,7 +85,7 @@ func (c *compiler) laterStep(body tree.Cursor, name string) step {
 	if c.env.Version() >= lang.UpkeepVersion {
 		optional = append(optional, "run_as")
 	}
-	if !schema.NeedTimers(body, c.env.Version(), "the step later") || !body.Object([]string{"id", "call"}, optional...) {
+	if !schema.NeedTimers(body, c.env.Version(), "the step later") || !body.Object([]string{"id", "call"}, c.withShared(optional...)...) {
 		return nil
 	}
 	c.timers, c.ownTimers = true, true
@@ -93,6 +95,7 @@ func (c *compiler) laterStep(body tree.Cursor, name string) step {
 			as.Fail(tree.Invalid, "write caller or group; only a procedure can choose group")
 		}
 	}
+	s.shared = c.sharesID(body)
 	c.delays = append(c.delays, Delay{name, s.name, s.runAs})
 	switch in, at := body.Field("in"), body.Field("at"); {
 	case in.Here() == at.Here():
@@ -110,11 +113,30 @@ func (c *compiler) laterStep(body tree.Cursor, name string) step {
 	return s
 }
 
+// withShared adds the field shared to the optional ones of a step, if the language has it.
+func (c *compiler) withShared(optional ...string) []string {
+	if c.env.Version() >= lang.SafetyVersion {
+		return append(optional, "shared")
+	}
+	return optional
+}
+
+// sharesID reads the field shared. A caller's own steps can't have it, or anybody could end any call.
+func (c *compiler) sharesID(body tree.Cursor) bool {
+	at := body.Field("shared")
+	shared := c.env.Version() >= lang.SafetyVersion && at.Flag()
+	if shared && c.inlined {
+		at.Fail(tree.Invalid, "only a procedure can share the id of a delayed call; remove shared, or put the step into a procedure")
+	}
+	return shared
+}
+
 // forgetStep deletes a delayed call, if there is one.
 type forgetStep struct {
-	at string
-	id *lang.Expr
-	as int // whether there was one
+	at     string
+	id     *lang.Expr
+	shared bool
+	as     int // whether there was one
 }
 
 func (s *forgetStep) run(r *run) (*Abort, error) {
@@ -125,7 +147,7 @@ func (s *forgetStep) run(r *run) (*Abort, error) {
 	if abort != nil {
 		return abort, nil
 	}
-	found, abort, err := r.st.Forget(id)
+	found, abort, err := r.st.Forget(id, s.shared)
 	if s.as >= 0 {
 		r.f.Slots[s.as] = value.OfBool(found)
 	}
@@ -133,11 +155,11 @@ func (s *forgetStep) run(r *run) (*Abort, error) {
 }
 
 func (c *compiler) forgetStep(body tree.Cursor, name string) step {
-	if !schema.NeedTimers(body, c.env.Version(), "the step forget") || !body.Object([]string{"id"}, "as") {
+	if !schema.NeedTimers(body, c.env.Version(), "the step forget") || !body.Object([]string{"id"}, c.withShared("as")...) {
 		return nil
 	}
 	c.timers, c.ownTimers = true, true
-	s := &forgetStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), as: noSlot}
+	s := &forgetStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), shared: c.sharesID(body), as: noSlot}
 	if as, ok := body.Field("as").Text(); ok {
 		c.seesTimers = true
 		s.as = c.bind(body.Field("as"), as, lang.Type{Kind: lang.KBool})

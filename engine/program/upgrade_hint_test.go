@@ -58,3 +58,17 @@ func TestRunAsNamesItsLanguage(t *testing.T) {
 		t.Errorf("got %v", problems)
 	}
 }
+
+func TestSharedNamesItsLanguage(t *testing.T) {
+	for _, body := range []string{"later p() in 1s id 'a' shared", "forget 'a' shared"} {
+		env, err := newEnv(t).At(lang.TenantsVersion)
+		doc, problems := schema.Parse([]byte(`procedures: {p: {body: "` + body + `"}}`))
+		if err != nil || problems != nil {
+			t.Fatal(err, problems)
+		}
+		_, _, problems = program.Build(nil, doc, env)
+		if schema.HintLanguage(problems, env.Version()); !strings.Contains(fmt.Sprint(problems), "--language 10") {
+			t.Errorf("%s: got %v", body, problems)
+		}
+	}
+}

@@ -50,6 +50,8 @@ var upkeepStep = regexp.MustCompile(`/(steps|then|else|do)/\d+/(var|assign|break
 // languageOfUse does the same as languageOfField for other features.
 func languageOfUse(p *Problem) uint32 {
 	switch at := p.JSONPointer; {
+	case strings.HasSuffix(at, "/later/shared"), strings.HasSuffix(at, "/forget/shared"):
+		return lang.SafetyVersion
 	case strings.HasSuffix(at, "/scan/partial"), strings.HasSuffix(at, "/later/run_as"), upkeepStep.MatchString(at):
 		return lang.UpkeepVersion
 	case p.UnknownField != "" && applicationsField.MatchString(at), callStep.MatchString(at):

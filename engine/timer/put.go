@@ -2,6 +2,7 @@ package timer
 
 import (
 	"lockstep/engine/access"
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -85,6 +86,9 @@ func (w *Writer) put(r Restoration) error {
 		return err
 	}
 	if old != nil {
+		if w.Schema.Language >= lang.SafetyVersion && access.CausesDiffer(old.Sender, c.Sender) {
+			return abort(access.Code, "the delayed call with this id belongs to another caller, or has other claims; forget it first if it isn't needed")
+		}
 		if access.RunsAsAnother(old.Sender, access.ActorOf(c.Sender)) {
 			return abort(access.Code, "the delayed call with this id runs as another caller, or with other claims; forget it first if it isn't needed")
 		}

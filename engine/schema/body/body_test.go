@@ -133,8 +133,8 @@ func (a author) step(depth int) string {
 		one("call", "procedure", a.name(), "params?", a.record(1), "as?", a.name()),
 		one("emit", "topic", label, "value", a.expr(), "key?", a.expr(), "delay?", a.pick(a.expr(), `"1h30m"`)),
 		one("ack", "receipt", a.expr(), "topic?", label, "consumer?", label),
-		one("later", "call", a.name(), "params?", a.record(1), "id", a.expr(), a.pick("in", "at"), a.pick(a.expr(), `"14d"`), "retry?", `{"after":"10s","attempts":3}`, "run_as?", `"caller"`),
-		one("forget", "id", a.expr(), "as?", a.name()),
+		one("later", "call", a.name(), "params?", a.record(1), "id", a.expr(), a.pick("in", "at"), a.pick(a.expr(), `"14d"`), "retry?", `{"after":"10s","attempts":3}`, "run_as?", `"caller"`, "shared?", "true"),
+		one("forget", "id", a.expr(), "shared?", "true", "as?", a.name()),
 		one("expect", "table", a.name(), "key", a.list(), "revision", a.expr()),
 		one("expect_task", "task?", label, "task_expr?", a.expr(), "epoch", a.expr()))
 }

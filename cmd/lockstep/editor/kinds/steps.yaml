@@ -148,12 +148,14 @@ step:
         call: *procedure
         params: *params
         retry: {is: retry, doc: "How the call is tried again if it aborts. By default it has one attempt."}
+        shared: &shared {type: boolean, doc: "In a procedure: the step may replace or forget another caller's call. Language 10."}
         run_as: {enum: [caller, group], doc: "Whose rights the call has. In a procedure, the default is group. Language 8."}
     forget:
       doc: "Deletes a delayed call, if there is one."
       required: [id]
       fields:
         id: {is: expr, doc: "An expression for the id of the call."}
+        shared: *shared
         as: {type: string, doc: "The name under which later steps see whether there was such a call."}
     expect:
       doc: "Aborts with conflict if a row has changed since a client read it."

@@ -47,8 +47,8 @@ procedures:
       - emit: {topic: news, value: 1, key: tx.id, delay: 1s}
       - ack: {receipt: tx.id, topic: news, consumer: c}
       - later: {id: tx.id, in: 1s, call: other, params: {id: 1}, retry: {attempts: 2, after: 1s}}
-      - later: {id: tx.id, at: tx.now, call: steps, run_as: caller}
-      - forget: {id: tx.id, as: m}
+      - later: {id: tx.id, at: tx.now, call: steps, run_as: caller, shared: true}
+      - forget: {id: tx.id, shared: true, as: m}
       - expect: {table: t, key: [1], revision: 1}
       - expect_task: {task: sweep, epoch: 1}
       - expect_task: {task_expr: tx.id, epoch: 1}
