@@ -73,6 +73,13 @@ type progress struct {
 	began  int64  // tx.now of the begin entry
 	broken uint64 // rows known to violate the change
 	first  []Violation
+	draws  *changeDraws // nil unless existing rows get a random default
+}
+
+// changeDraws is the part of tx in those defaults that progress lacks.
+type changeDraws struct {
+	seed     [16]byte
+	revision uint64
 }
 
 // Violation says how a row violates a schema change.
@@ -140,6 +147,9 @@ func newChange(p progress, present, next *program.Compiled) *change {
 	c.present, c.referrers = present.Schema, map[uint32][]*schema.ForeignKey{}
 	for i := range c.what.Look {
 		w := newWatch(&c.what.Look[i], present.TableByID(c.what.Look[i].Table.ID))
+		if p.draws != nil {
+			w.frame.Tx = &lang.Tx{Revision: int64(p.draws.revision), Now: instant(p.began), Seed: p.draws.seed}
+		}
 		c.watches[w.look.Table.ID] = w
 		for _, f := range w.look.References {
 			c.referrers[f.Target.ID] = append(c.referrers[f.Target.ID], f)
@@ -149,9 +159,13 @@ func newChange(p progress, present, next *program.Compiled) *change {
 }
 
 // beginChange begins a change of several steps.
-func (m *Machine) beginChange(next *program.Compiled) {
+func (m *Machine) beginChange(next *program.Compiled, seed [16]byte) {
 	m.begun++
-	m.change = newChange(progress{id: m.begun, base: m.schema, phase: PhaseBuilding, began: m.nowMillis}, m.compiled, next)
+	p := progress{id: m.begun, base: m.schema, phase: PhaseBuilding, began: m.nowMillis}
+	if what := schema.Difference(m.compiled.Schema, next.Schema); what.Draws() {
+		p.draws = &changeDraws{seed: seed, revision: m.revision + 1}
+	}
+	m.change = newChange(p, m.compiled, next)
 	m.change.dirty = true
 	for _, w := range m.change.watches {
 		for i := range w.filters {

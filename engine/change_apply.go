@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -48,19 +49,23 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	if e.Restore.Name != "" {
 		return m.changeDrop(e.Restore, e.IfMatch)
 	}
-	doc, problems := schema.ParseLogged(e.Document, m.env.Version(), m.format >= FormatGuards)
+	env, err := m.opt.Env.At(cmp.Or(e.Language, m.env.Version()))
+	if err != nil {
+		return outcome.Outcome{}, fmt.Errorf("the group switches to another language version: %w", err)
+	}
+	doc, problems := schema.ParseLogged(e.Document, env.Version(), m.format >= FormatGuards)
 	if problems != nil {
 		return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
 	}
 	if m.change != nil {
-		if doc.Same(m.change.next.Doc) {
+		if doc.Same(m.change.next.Doc) && (e.Language == 0 || e.Language == m.change.next.Language) {
 			return m.inProgress(), nil // the same document was requested again: the second request waits for the same result
 		}
 		status := m.change.status()
 		return refusedChange(CodeInProgress, status.Sentence(), m.schema), nil
 	}
 	// Requesting the present schema succeeds, so that a change can safely be sent twice.
-	if m.compiled != nil && doc.Same(m.compiled.Doc) {
+	if m.compiled != nil && doc.Same(m.compiled.Doc) && env.Version() == m.env.Version() {
 		// No transaction can see lines, so they need no revision and pass holds.
 		if m.compiled.Doc.MoveTo(doc) {
 			m.batch.Set(keyspace.SchemaKey(), m.compiled.Doc.Stored())
@@ -70,7 +75,7 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	if e.IfBegun != 0 && e.IfBegun != m.begun+1 || e.IfMatch != 0 && e.IfMatch != m.schema && (e.IfMatch != entry.NoSchema || m.schema != 0) {
 		return refusedChange(CodeChanged, fmt.Sprintf("the schema is at version %d, which is another than the change was made for; read it and try again", m.schema), m.schema), nil
 	}
-	next, what, problems := program.BuildAt(m.compiled, doc, m.env, m.changeTx(m.revision+1))
+	next, what, problems := program.BuildAt(m.compiled, doc, env, m.changeTx(m.revision+1))
 	if problems == nil {
 		problems = formatProblems(next, &what, m.format)
 	}
@@ -82,13 +87,16 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 		return outcome.Outcome{}, err
 	}
 	if !none {
-		m.beginChange(next)
+		m.beginChange(next, e.Seed)
 		return m.inProgress(), nil
 	}
 	if m.parts.holds(participant.OnSchema, "", m.nowMillis) {
 		return heldEntry("the schema"), nil
 	}
 	m.activate(next, what)
+	if e.Language != 0 {
+		m.useLanguage(env)
+	}
 	return outcome.Outcome{Committed: true, Revision: m.schema}, nil
 }
 

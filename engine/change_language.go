@@ -65,7 +65,7 @@ func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcom
 	case err != nil:
 		return outcome.Outcome{}, err
 	case !none:
-		m.beginChange(next)
+		m.beginChange(next, [16]byte{}) // the same document adds no column
 		return m.inProgress(), nil
 	case m.parts.holds(participant.OnSchema, "", m.nowMillis):
 		return heldEntry("the schema"), nil

@@ -77,6 +77,11 @@ func (v *View) RehearseParsed(doc *schema.Document, env *lang.Env, limit uint64,
 	if v.compiled != nil && doc.Same(v.compiled.Doc) {
 		return r
 	}
+	return v.RehearseIn(doc, env, limit, stop)
+}
+
+// RehearseIn is RehearseParsed for a change that may also switch the language, so that the document can be the present one.
+func (v *View) RehearseIn(doc *schema.Document, env *lang.Env, limit uint64, stop <-chan struct{}) (r Rehearsal) {
 	r.Changed = true
 	tx := lang.Tx{Revision: int64(v.pos.Revision) + 1, Now: instant(v.pos.NowMillis)}
 	next, change, problems := program.BuildAt(v.compiled, doc, env, &tx)

@@ -25,7 +25,11 @@ const changeFormat = 1
 func (p *progress) append(dst []byte) []byte {
 	dst = append(dst, changeFormat, byte(p.phase))
 	dst = record.AppendNumbers(dst, p.id, p.base, p.step, uint64(p.look), p.rows, uint64(p.began), p.broken)
-	return appendViolations(record.AppendTexts(dst, p.cursor), p.first)
+	dst = appendViolations(record.AppendTexts(dst, p.cursor), p.first)
+	if p.draws != nil {
+		dst = record.AppendNumbers(append(dst, p.draws.seed[:]...), p.draws.revision)
+	}
+	return dst
 }
 
 func appendViolations(dst []byte, list []Violation) []byte {
@@ -65,6 +69,11 @@ func loadProgress(r keyspace.Reader) (p progress, ok bool, err error) {
 	p.id, p.base, p.step, p.look = d.Number(), d.Number(), d.Number(), int(d.Number())
 	p.rows, p.began, p.broken = d.Number(), int64(d.Number()), d.Number()
 	p.cursor, p.first = []byte(d.Text()), decodeViolations(&d)
+	if len(d.Rest()) > 0 {
+		p.draws = new(changeDraws)
+		copy(p.draws.seed[:], d.Fixed(len(p.draws.seed)))
+		p.draws.revision = d.Number()
+	}
 	return p, true, endRecord(&d, "progress of a schema change")
 }
 

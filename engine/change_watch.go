@@ -35,7 +35,7 @@ type watch struct {
 func newWatch(look *schema.Look, present *schema.Table) *watch {
 	w := &watch{look: look, present: present}
 	w.filters = make([]dedup.Filter, len(look.Indexes))
-	w.frame = lang.Frame{Slots: make([]value.Value, schema.FirstSlot), Meter: &w.meter, Tx: &lang.Tx{}}
+	w.frame = lang.Frame{Slots: make([]value.Value, schema.FirstSlot), Meter: &w.meter, Tx: &lang.Tx{Now: instant(0)}}
 	return w
 }
 

@@ -279,7 +279,7 @@ func (d *Draft) fillDefaults(t *schema.Table, number int, fields []value.Value, 
 		}
 		// The log doesn't pay for these, so the scratch state must not either: it would abort where the log doesn't.
 		frame := lang.Frame{Meter: &d.defaults, Tx: d.txOfDefaults(), Slots: make([]value.Value, schema.FirstSlot)}
-		switch v, fault := program.EvalDefault(&frame, c.Default, number); {
+		switch v, fault := program.EvalDefault(&frame, c, number); {
 		case fault == nil:
 			fields[i], given[i] = v, true
 		case fault.Kind == lang.FaultCost: // after any other, the write aborts

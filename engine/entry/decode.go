@@ -106,6 +106,9 @@ func (r *Reader) Schema() (Schema, error) {
 		if s.Restore.Name == "" || s.Restore.Purge && r.byte("purge") != flagPurge {
 			r.fail("restore")
 		}
+	} else if len(r.src) > 0 {
+		s.Language = r.language()
+		copy(s.Seed[:], r.fixed(len(s.Seed), "seed"))
 	}
 	r.end()
 	return s, r.bad
@@ -127,13 +130,17 @@ func (r *Reader) Checkpoint() (Checkpoint, error) {
 func (r *Reader) Language() (Language, error) {
 	var l Language
 	l.Origin, l.TimeMillis = r.origin()
+	l.Version, l.IfMatch = r.language(), r.uvarint("if_match")
+	r.end()
+	return l, r.bad
+}
+
+func (r *Reader) language() uint32 {
 	v := r.uvarint("version")
 	if r.bad == nil && (v == 0 || v > math.MaxUint32) {
 		r.fail("version")
 	}
-	l.Version, l.IfMatch = uint32(v), r.uvarint("if_match")
-	r.end()
-	return l, r.bad
+	return uint32(v)
 }
 
 // Assign decodes an assignment, which does not refer to the input.

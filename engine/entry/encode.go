@@ -91,6 +91,9 @@ func (s *Schema) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, s.IfMatch)
 	dst = binary.AppendUvarint(dst, s.IfBegun)
 	dst = appendBytes(dst, s.Document)
+	if s.Language != 0 {
+		dst = append(binary.AppendUvarint(dst, uint64(s.Language)), s.Seed[:]...)
+	}
 	if r := s.Restore; r.Name != "" {
 		dst = binary.AppendUvarint(appendBytes(appendBytes(dst, []byte(r.Name)), []byte(r.As)), r.Revision)
 		if r.Purge {

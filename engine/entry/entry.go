@@ -114,6 +114,11 @@ type Schema struct {
 	IfBegun  uint64
 	Document []byte  // canonical JSON of the document
 	Restore  Restore // if it has a name, there is no document
+
+	// Language is the version that the document is for, and that the group switches to with it. 0 is the group's
+	// version, without a seed. Only programs that know language 10 can read another.
+	Language uint32
+	Seed     [16]byte // of the random defaults that existing rows get
 }
 
 // Restore names a dropped table or column to bring back. It needs format 3.

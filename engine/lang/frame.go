@@ -28,6 +28,7 @@ type Tx struct {
 	Now      value.Value // a timestamp in milliseconds
 	Due      value.Value // when a timer was to make this call; null: no timer makes it
 	Seed     [16]byte    // of the entry; uuid and random are derived from it and tx.id
+	Default  string      // names the random default that is being evaluated, which draws its own values; or empty
 	Asked    *bool       // if not nil, it is set when an expression uses Revision or Now
 }
 

@@ -78,7 +78,7 @@ func buildDrawn(name string, draw func(d [32]byte) value.Value) builder {
 
 // draw returns the n-th pseudorandom block of a transaction for one purpose. It is the
 // SHA-256 of the entry's seed, the transaction's id, the purpose and n. Each text is
-// preceded by its length.
+// preceded by its length. Tx.Default comes last.
 func (t *Tx) draw(purpose string, n int64) [32]byte {
 	b := make([]byte, 0, 128)
 	b = append(b, t.Seed[:]...)
@@ -88,7 +88,7 @@ func (t *Tx) draw(purpose string, n int64) [32]byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(len(purpose)))
 	b = append(b, purpose...)
 	b = binary.BigEndian.AppendUint64(b, uint64(n))
-	return sha256.Sum256(b)
+	return sha256.Sum256(append(b, t.Default...))
 }
 
 // txUUID makes a UUID of version 8 (RFC 9562), in lower case.

@@ -174,6 +174,15 @@ func (v *View) RehearseLanguage(version uint32, stop <-chan struct{}) engine.Reh
 	return v.View.RehearseLanguage(env, stop)
 }
 
+// RehearseSwitch is like Rehearse for a document that comes with a switch to another language version.
+func (v *View) RehearseSwitch(doc *schema.Document, version uint32, rows uint64, stop <-chan struct{}) engine.Rehearsal {
+	env, err := v.env.At(version)
+	if err != nil {
+		return engine.Rehearsal{Err: err}
+	}
+	return v.RehearseIn(doc, env, rows, stop)
+}
+
 // Close releases the view. A second Close does nothing.
 func (v *View) Close() {
 	if v.pin != nil {

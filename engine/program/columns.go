@@ -109,7 +109,7 @@ func (r *run) complete(at string, t *schema.Table, column int, given []bool, old
 		}
 	case c.Default != nil:
 		var fault *lang.Fault
-		if r.fields[column], fault = EvalDefault(r.f, c.Default, row); fault != nil {
+		if r.fields[column], fault = EvalDefault(r.f, c, row); fault != nil {
 			abort := faulted(at, fault)
 			abort.Columns = []string{c.Name}
 			return abort, nil
@@ -128,10 +128,19 @@ func UsesRevision(x *lang.Expr) bool { return x != nil && txRevision.MatchString
 
 // EvalDefault evaluates a default for one of a transaction's rows, counted from 1. The row gets its own tx.id, like
 // a call of a run over a table, and tx.uuid and tx.random are derived from that. With 0, it has the transaction's.
-func EvalDefault(f *lang.Frame, x *lang.Expr, row int) (value.Value, *lang.Fault) {
-	if id := f.Tx.ID; row > 0 && x.Draws() {
+func EvalDefault(f *lang.Frame, c *schema.Column, row int) (value.Value, *lang.Fault) {
+	if id := f.Tx.ID; row > 0 && c.Default.Draws() {
 		f.Tx.ID += "/" + itoa(row)
 		defer func() { f.Tx.ID = id }()
 	}
-	return x.Eval(f)
+	return c.EvalDefault(f, 0)
+}
+
+// evalColumn evaluates what a step writes to a column of a new row: its own expression, or the default.
+func (r *run) evalColumn(c *schema.Column, x *lang.Expr) (value.Value, *lang.Fault) {
+	if !c.Random || x != c.Default {
+		return x.Eval(r.f)
+	}
+	r.drawn++
+	return c.EvalDefault(r.f, r.drawn)
 }

@@ -24,6 +24,8 @@ type run struct {
 	st  State
 	lim *Limits
 
+	root     *Program // that was begun, not one that it calls
+	drawn    uint64   // random defaults so far
 	calls    callStack
 	loops    []*rowLoop  // that are running
 	returned value.Value // by a return step
@@ -50,7 +52,7 @@ func (s *scratch) getRun() *run {
 }
 
 func (s *scratch) putRun(r *run) {
-	r.f, r.st, r.lim = nil, nil, nil
+	r.f, r.st, r.lim, r.root, r.drawn = nil, nil, nil, nil, 0
 	r.extras, r.paged, r.calls.entered = Extras{}, nil, 0
 	clear(r.key[:])
 	clear(r.fields)

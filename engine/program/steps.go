@@ -68,7 +68,7 @@ func (s *rowStep) run(r *run) (*Abort, error) {
 		if x == nil {
 			continue
 		}
-		v, fault := x.Eval(r.f)
+		v, fault := r.evalColumn(&s.table.Columns[i], x)
 		if fault != nil {
 			return faulted(s.at, fault), nil
 		}
@@ -164,7 +164,7 @@ func (s *setStep) newRow(r *run, key, fields []value.Value) *Abort {
 		if x == nil {
 			continue
 		}
-		v, fault := x.Eval(r.f)
+		v, fault := r.evalColumn(&s.table.Columns[i], x)
 		if fault != nil {
 			return faulted(s.at, fault)
 		}

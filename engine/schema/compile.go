@@ -148,6 +148,7 @@ func compileColumn(name string, c tree.Cursor, env *lang.Env, scope *lang.Scope)
 	if def := c.Field("default"); def.Here() {
 		col.Default = Expression(def, env, scope, &col.Type)
 		col.defaultText = string(def.Node.AppendCanonical(nil))
+		col.Random = isRandomDefault(def.Node, env.Version())
 	}
 	compileRules(&col, c, env)
 	return col

@@ -135,6 +135,7 @@ type Conversion struct {
 
 	expr     *lang.Expr // nil: only the scale changes
 	replaces int        // position in the old row; -1: the column is new
+	drawsFor *Table     // of the old row, if the column is new and gets its random default; otherwise nil
 }
 
 // conversions returns the computed columns of a table, ascending by number.
@@ -146,6 +147,9 @@ func conversions(old *Schema, t *Table) (list []Conversion) {
 		switch {
 		case col.ID >= first && col.Computed != nil:
 			list = append(list, Conversion{Column: col, replaces: -1})
+			continue
+		case col.ID >= first && !ok && col.from.text == "" && col.Random:
+			list = append(list, Conversion{Column: col, replaces: -1, drawsFor: before})
 			continue
 		case col.ID < first || !ok && col.from.text == "":
 			continue
@@ -166,6 +170,9 @@ func (c *Conversion) Place() string {
 	if c.Column.Computed != nil {
 		return "columns." + c.Column.Name + ".computed"
 	}
+	if c.drawsFor != nil {
+		return "columns." + c.Column.Name + ".default"
+	}
 	if c.expr == nil {
 		return "columns." + c.Column.Name + ".scale"
 	}
@@ -175,6 +182,9 @@ func (c *Conversion) Place() string {
 // Eval computes the value. f needs at least RowSlot+1 slots. If the expression meets a null,
 // an optional column becomes null, as in SQL, unless it would lose a value that way.
 func (c *Conversion) Eval(f *lang.Frame, old value.Value) (value.Value, error) {
+	if c.drawsFor != nil {
+		return c.draw(f, old)
+	}
 	if c.expr == nil {
 		return c.Column.stored(old.Field(c.replaces))
 	}

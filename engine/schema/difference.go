@@ -137,9 +137,10 @@ func (s *Schema) setFill(t *Table, col *Column, v value.Value) {
 	s.Layout.table(t.Name).column(col.Name).Fill = v
 }
 
-// evalFill returns the value of a new column in existing rows: its default, or null.
+// evalFill returns the value of a new column in existing rows: its default, or null. No single value
+// can stand for a random default, so a Conversion stores that in each row.
 func evalFill(col *Column, tx *lang.Tx) (value.Value, error) {
-	if col.Default == nil {
+	if col.Default == nil || col.Random {
 		return value.Value{}, nil
 	}
 	v, fault := col.Default.Eval(&lang.Frame{Slots: make([]value.Value, FirstSlot), Tx: tx, Meter: &lang.Meter{Limit: fillCost}})

@@ -39,7 +39,7 @@ func Notices(old, next *Layout, doc *Document) (list []Notice) {
 	for i, t := range next.Tables {
 		switch was := old.TableByID(t.ID); {
 		case was != nil:
-			list = append(list, columnNotices(was, &next.Tables[i], doc)...)
+			list = append(list, columnNotices(was, &next.Tables[i], doc, next.Language)...)
 		case t.ID < old.NextTable:
 			list = append(list, Notice{Op: NoticeRestored, Table: t.Name, Number: t.ID})
 		default:
@@ -54,7 +54,7 @@ func Notices(old, next *Layout, doc *Document) (list []Notice) {
 	return list
 }
 
-func columnNotices(was, t *TableLayout, doc *Document) []Notice {
+func columnNotices(was, t *TableLayout, doc *Document, language uint32) []Notice {
 	var dropped, others []Notice
 	var replaced []string
 	for _, c := range t.Columns {
@@ -64,7 +64,7 @@ func columnNotices(was, t *TableLayout, doc *Document) []Notice {
 			continue
 		case c.ID < was.NextColumn:
 			n.Op = NoticeRestored
-		case member(definition, "from") != nil, member(definition, "computed") != nil,
+		case member(definition, "from") != nil, member(definition, "computed") != nil, isRandomDefault(member(definition, "default"), language),
 			member(definition, "scale") != nil && (was.column(c.Name) != nil || was.column(OldName(definition)) != nil):
 			n.Op, replaced = NoticeConverted, append(replaced, c.Name, OldName(definition))
 		default:

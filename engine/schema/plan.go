@@ -104,10 +104,6 @@ func (p *Plan) table(old *Schema, before, t *Table) {
 		} else {
 			p.Adds = append(p.Adds, at+".columns."+col.Name)
 			p.replacement(before, t, col)
-			if col.Default.Draws() && col.from.text == "" {
-				p.Warnings = append(p.Warnings, at+".columns."+col.Name+`: all existing rows get one value, which isn't random or secret; `+
-					`give each its own with "lockstep schema run"`)
-			}
 		}
 	}
 	for i := range before.Columns {

@@ -137,6 +137,7 @@ type Column struct {
 	Type     lang.Type   // nullable if the column is optional
 	Optional bool        // null is allowed
 	Default  *lang.Expr  // can only use tx; nil if there is none
+	Random   bool        // each row gets its own value of the default: see EvalDefault
 	Fill     value.Value // value in rows that are older than the column
 
 	RenamedFrom string // the old name, which also works; may be empty
