@@ -70,8 +70,7 @@ func (s *Server) write(rq *Request, rec api.Recording, follows bool, out *pacedW
 func exportOptions(rq *Request) (o api.ExportOptions, p *api.Problem) {
 	args := rq.HTTP.QueryArgs()
 	o.From = string(args.Peek("from"))
-	// The first client that reads settings is also the first that asks for ends. It doesn't know the parameter.
-	o.WithoutSettings = !rq.Flag("settings", rq.asksForEnd())
+	o.WithoutSettings = !rq.Flag("settings", true)
 	if text := string(args.Peek("follow")); text != "" {
 		d, err := time.ParseDuration(text)
 		seconds, number := strconv.ParseFloat(text, 64)

@@ -1212,7 +1212,7 @@ paths:
       parameters:
         - {name: from, in: query, schema: {type: string, enum: [start, now]}, description: 'The group''s start or its current state; by default the start, if the log still has it'}
         - {name: follow, in: query, schema: {type: string}, description: 'How long to keep recording new entries, such as 30s'}
-        - {name: settings, in: query, schema: {type: boolean}, description: 'Record the group''s settings and labels too, which programs before format 8 can''t read. The default is the value of the header Lockstep-End, or else false'}
+        - {name: settings, in: query, schema: {type: boolean, default: true}, description: 'Record the group''s settings and labels too'}
       responses:
         '200': {description: For lockstep replay, content: {application/vnd.lockstep.recording: {schema: {type: string, format: binary}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -1244,7 +1244,8 @@ paths:
         - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
         - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
-        - {name: settings, in: query, schema: {type: boolean}, description: 'Take the settings and labels of the recorded group'}
+        - {name: settings, in: query, schema: {type: boolean}, description: 'The group gets the recorded settings and labels by default. With true, a recording that lacks them is refused; false gives it the defaults'}
+        - {name: history, in: query, schema: {type: boolean}, description: 'Whether the group keeps the past, in which its readers see deleted rows. A fork needs this parameter; a recording keeps its past by default'}
         - {name: cluster, in: query, schema: {type: boolean}, description: 'The group is part of the restore that /v1/cluster/restore has begun'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
@@ -1268,7 +1269,7 @@ paths:
         - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
         - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
-        - {name: settings, in: query, schema: {type: boolean}, description: 'Take the settings and labels of the recorded group'}
+        - {name: settings, in: query, schema: {type: boolean}, description: 'The group gets the recorded settings and labels by default. With true, a recording that lacks them is refused; false gives it the defaults'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
         '201': {$ref: '#/components/responses/RestoredAnswer'}

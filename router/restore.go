@@ -26,6 +26,10 @@ const (
 	routeRestoreNoHistory = "restore_no_history"
 )
 
+// chooseHistory refuses a fork that doesn't choose. Forks are often made for other readers than the original has.
+const chooseHistory = "history: the readers of a fork can see deleted rows in its history; give history=true to keep that, or history=false to leave it out. " +
+	"A lockstep command before version 0.2.0 has only --no-history: upgrade it to get --with-history"
+
 // Restores creates groups from recordings. Refusals are an *api.Problem.
 type Restores interface {
 	// MayRestore checks whether Restore can succeed, before the recording is uploaded.
@@ -115,7 +119,8 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	spec.Bytes = int64(rq.HTTP.Request.Header.ContentLength())
 	spec.Name, spec.Wait, spec.By, from = rq.Group, rq.Timeout, string(args.Peek("by")), string(args.Peek("from"))
 	spec.WithSettings, spec.OfCluster = rq.Flag("settings", false), rq.Flag("cluster", false)
-	spec.NoHistory = rq.route.Name == routeRestoreNoHistory
+	spec.DefaultSettings = !rq.Flag("settings", true)
+	spec.NoHistory = rq.route.Name == routeRestoreNoHistory || !rq.Flag("history", true)
 	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {
 		return spec, from, &api.Problem{Code: "malformed", Detail: detail}
 	}
@@ -145,15 +150,20 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	if p := api.CheckGroupName(rq.Group); p != nil {
 		return spec, from, p
 	}
-	if spec.OfCluster && (from != "" || args.Has("at")) {
-		return wrong("cluster: send the group's recording up to the point, and leave out from and at")
+	if spec.OfCluster && (from != "" || args.Has("at") || args.Has("history")) {
+		return wrong("cluster: send the group's recording up to the point, and leave out from, at and history")
 	}
 	if spec.OfCluster {
 		return spec, from, rq.Require(callers.Administer, "")
 	}
 	// A fork reads the whole group, like an export.
 	if from != "" && rq.Restricted() {
-		return spec, from, permitted(rq.Caller, callers.Administer, from)
+		if p := permitted(rq.Caller, callers.Administer, from); p != nil {
+			return spec, from, p
+		}
+	}
+	if from != "" && !spec.NoHistory && !args.Has("history") {
+		return wrong(chooseHistory)
 	}
 	return spec, from, nil
 }

@@ -149,7 +149,7 @@ func (s *Server) recordingRoutes() []Route {
 		},
 	}
 	restoreAll := restore
-	restoreAll.Params = append(slices.Clone(restore.Params), Flag("cluster"))
+	restoreAll.Params = append(slices.Clone(restore.Params), Flag("cluster"), Flag("history"))
 	return []Route{
 		{Name: "export", Path: "/v1/groups/{group}/export", Where: KnownGroup, Methods: []Method{
 			{Verb: GET, Needs: MayAdminister, Params: []Param{oneOf("from", "start", "now"), Text("follow"), Flag("settings")}, Serve: s.export},

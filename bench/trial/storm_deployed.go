@@ -173,7 +173,7 @@ func (t *deployTrial) clone(ctx context.Context) (map[string]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
 	cl, fork, restored := t.cluster.Client(), t.group+"-fork", t.group+restoredClone
-	if _, err := cl.Restore(ctx, fork, client.RestoreOptions{From: t.group}, nil); err != nil {
+	if _, err := cl.Restore(ctx, fork, client.RestoreOptions{From: t.group, WithHistory: true}, nil); err != nil {
 		return nil, err
 	}
 	backup, err := cl.Export(ctx, t.group, client.ExportOptions{From: "now"})

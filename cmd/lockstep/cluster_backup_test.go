@@ -409,12 +409,13 @@ func TestSlowBackupsKnowTheirGapsAndSettings(t *testing.T) {
 		l.run("task", "run", "backup", "--group", "eu")
 	}
 	all := filepath.Join(dir, "eu-*")
-	for i, args := range [][]string{{"group", "fork", "eu"}, {"restore", all, "--group"}} {
-		if code, _, errs := outcome(t, l.line(append(args, fmt.Sprint("plain", i))...)...); code != 0 || !strings.Contains(errs, "key_retention. To take those, create it with --with-settings") {
+	for i, args := range [][]string{{"group", "fork", "--no-history", "eu"}, {"restore", all, "--group"}} {
+		code, _, errs := outcome(t, l.line(append(args, fmt.Sprint("plain", i), "--default-settings")...)...)
+		if code != 0 || !strings.Contains(errs, "instead of the original's key_retention") {
 			t.Errorf("%q: %d %s", args, code, errs)
 		}
 		l.says(`key_retention +24h`, "group", "settings", fmt.Sprint("plain", i))
-		l.run(append(args, fmt.Sprint("same", i), "--with-settings")...)
+		l.run(append(args, fmt.Sprint("same", i))...)
 		l.says(`key_retention +72h`, "group", "settings", fmt.Sprint("same", i))
 	}
 

@@ -98,7 +98,7 @@ func TestDroppingDataIsConfirmed(t *testing.T) {
 	const listed = `This drops data of g:
   tables.a.columns.b, in 7 rows
   tables.c, more than 1000000 rows
-To get it back, as long as the log reaches back to the group's beginning: lockstep group fork g@40 g-before
+To get it back, as long as the log reaches back to the group's beginning: lockstep group fork g@40 g-before --with-history
 `
 	apply := func(c *droppingCluster, more ...string) []string {
 		return append([]string{"schema", "apply", "g", file, "--server", c.URL}, more...)
@@ -151,7 +151,7 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 	puts(c, "refuse", `allow "12"`, "refuse", `allow "13"`)
 
 	for backups, want := range map[string]string{
-		`{"backups": []}`: "there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork g g-before\n",
+		`{"backups": []}`: "there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork g g-before --with-history\n",
 		`{"backups": [{"name": "g-log", "log": true}, {"name": "g-1.lockstep", "place": "/b", "node": "n2", "time": "2026-01-02T03:04:05Z"}]}`:                        "at 2026-01-02T03:04:05Z, on node n2: lockstep restore '/b/g-1.lockstep' --group g-before\n",
 		`{"backups": [{"name": "g-1.lockstep", "place": "s3://b", "node": "n2", "time": "2026-01-02T03:04:05Z"}], "places": [{"place": "s3://b", "encrypts": true}]}`: "05Z: lockstep restore 's3://b/g-1.lockstep' --group g-before --identity KEY\n",
 	} {

@@ -173,7 +173,7 @@ func TestSlowATasksCommandLineNeedsOnlyItsEnvironment(t *testing.T) {
 	}
 	_, versions, _ := strings.Cut(root("task versions mailer"), "\n")
 	id := strings.Fields(versions)[0]
-	root("group fork jobs copy --copies 1")
+	root("group fork jobs copy --with-history --copies 1")
 	start := "task rollback mailer " + id + " --group copy"
 	refused(start, "first run lockstep task delete mailer")
 	root("task delete mailer --yes")

@@ -12,7 +12,9 @@ func TestSlowForksAndBackupsSayWhatTheyCarry(t *testing.T) {
 	_, admin := securedNode(t, jobsSchema)
 	const past = "earlier revisions with their deleted rows, back to revision 1 of 20"
 	must(t, append([]string{"topic", "append", "bank", "jobs", "1"}, admin...)...)
-	wantOutcome(t, admin, 0, "It has the original's history too: "+past, "group", "fork", "bank", "whole")
+	wantOutcome(t, admin, 2, "give either --no-history or --with-history", "group", "fork", "bank", "whole")
+	wantOutcome(t, admin, 2, "give either", "group", "fork", "bank", "whole", "--with-history", "--no-history")
+	wantOutcome(t, admin, 0, "It has the original's history too: "+past, "group", "fork", "bank", "whole", "--with-history")
 	wantOutcome(t, admin, 0, "The backup has history too: "+past, "replay", "export", "bank", "--from-now", "--out", t.TempDir()+"/a")
 	wantOutcome(t, admin, 0, "2 ids, 2 messages; the oldest", "cluster", "backup", "--out", t.TempDir())
 

@@ -51,7 +51,7 @@ func TestSlowARestoreGivesNobodyMoreAccess(t *testing.T) {
 	at := backUp()
 
 	admin.token = strings.TrimSpace(admin.run("auth", "enable"))
-	admin.run("group", "fork", "old", "old-fork")
+	admin.run("group", "fork", "old", "old-fork", "--with-history")
 	exported := filepath.Join(t.TempDir(), "old.lockstep")
 	admin.run("replay", "export", "old-fork", "--from-now", "--out", exported)
 	admin.run("restore", exported, "--group", "old-again")
@@ -62,7 +62,7 @@ func TestSlowARestoreGivesNobodyMoreAccess(t *testing.T) {
 			other.fails(reserved, "sql", group, "select hash from callers")
 		}
 	}
-	owner.fails(reserved, "group", "fork", "old", "old-mine")
+	owner.fails(reserved, "group", "fork", "old", "old-mine", "--with-history")
 	for _, r := range [][3]string{
 		{"GET", "old/changes"}, {"GET", "old/export"}, {"GET", "old/schema"}, {"POST", "old/watch", "{}"},
 		{"POST", "old/transactions", `{"id": "a", "body": "scan callers as all\nreturn all"}`},

@@ -67,7 +67,7 @@ func newTenantRig(t *testing.T, server, group string) *tenantRig {
 }
 
 func (r *tenantRig) fork() {
-	must(r.T, "group", "fork", r.options.Target, r.options.Source, "--server", r.server)
+	must(r.T, "group", "fork", r.options.Target, r.options.Source, "--with-history", "--server", r.server)
 }
 
 // send runs a step, and reports whether the schema has allowed it.

@@ -42,7 +42,7 @@ func newWriteBackRig(t *testing.T) *writeBackRig {
 			"u": "18446744073709551615u", "d": 2.0, "span": "duration('1.5s')", "j": "params.j", "text": "params.text", "maybe": null}}}],
 			"types": {"j": "json"}, "params": {"j": [9007199254740993, 1.0, null, "1"], "text": %q}}`, 3+i, strings.Repeat("<", 700_000)))
 	}
-	must(t, "group", "fork", "live", "old", "--server", r.server)
+	must(t, "group", "fork", "live", "old", "--with-history", "--server", r.server)
 	return r
 }
 

@@ -56,8 +56,10 @@ type RestoreSpec struct {
 	// By is who asked for it, for the record.
 	By   string
 	Wait time.Duration
-	// WithSettings takes the settings and labels of the recorded group.
+	// WithSettings refuses a recording that lacks the group's settings and labels.
 	WithSettings bool
+	// DefaultSettings leaves out the settings and labels of the recorded group.
+	DefaultSettings bool
 	// OfCluster makes it a part of the cluster's restore. The group then continues the recorded one.
 	OfCluster bool
 	// NoHistory leaves out all that the recorded state has of the past.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -29,13 +30,18 @@ type RestoreOptions struct {
 	// Wait is how long the server waits until the group accepts updates, after its state was
 	// restored; 0: the client's timeout.
 	Wait time.Duration
-	// WithSettings takes the settings and labels of the recorded group.
+	// The new group gets the settings and labels of the recorded one. WithSettings refuses a recording that lacks them.
 	WithSettings bool
+	// DefaultSettings leaves those out.
+	DefaultSettings bool
 	// OfCluster makes it a part of the restore that ContinueRestore has begun.
 	OfCluster bool
 	// NoHistory leaves out the past: earlier revisions, the change feed, ids, messages, drops, failed
 	// calls and removed files. A node of an earlier version refuses it.
 	NoHistory bool
+	// WithHistory keeps the past, so the new group's readers can see deleted rows. A fork needs this or NoHistory.
+	// A recording keeps its past by default.
+	WithHistory bool
 }
 
 // Restore creates a new group from a recording, or from another group's history if body is nil. It
@@ -56,7 +62,10 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 	}
 	if o.WithSettings {
 		query.Set("settings", "true")
+	} else if o.DefaultSettings {
+		query.Set("settings", "false")
 	}
+	setFlag(query, "history", o.WithHistory && o.From != "" && !o.NoHistory)
 	if o.OfCluster {
 		query.Set("cluster", "true")
 	}
@@ -70,6 +79,9 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 		server := c.servers[(first+t.attempts)%len(c.servers)]
 		t.attempts++
 		doc, err := c.sendRecording(ctx, server, r, body)
+		if query.Has("history") && HasCode(err, "malformed") {
+			doc, err = c.forkAtOlderNode(ctx, server, *r)
+		}
 		if err == nil {
 			return doc, nil
 		}
@@ -81,6 +93,14 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 		}
 	}
 	return nil, t.failure(c, r)
+}
+
+// forkAtOlderNode repeats a fork without the parameter history. A node that is not upgraded yet refuses that
+// parameter, and keeps the history anyway. A newer one repeats its refusal.
+func (c *Client) forkAtOlderNode(ctx context.Context, server string, r call) (json.RawMessage, error) {
+	r.query = maps.Clone(r.query)
+	r.query.Del("history")
+	return c.sendRecording(ctx, server, &r, nil)
 }
 
 // Past returns the server's document on how much of the past a group has, and so its forks and backups.

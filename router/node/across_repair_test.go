@@ -157,7 +157,7 @@ func testForkAndDeletionDuringAHold(t *testing.T) {
 	expect("POST", "/v1/groups/hub/transactions", payment("a", longHold), 202)
 	for _, group := range []string{"eu", "hub"} {
 		expect("DELETE", "/v1/groups/"+group, "", 409, "in_doubt")
-		n1.must("POST", "/v1/groups/"+group+"-fork/restore?nodes=n1&from="+group, "")
+		n1.must("POST", "/v1/groups/"+group+"-fork/restore?history=true&nodes=n1&from="+group, "")
 	}
 	expect("GET", "/v1/groups/hub-fork/transactions/b", "", 200, "committed")
 	expect("POST", "/v1/groups/hub-fork/transactions/a/abort", "", 404)
@@ -174,7 +174,7 @@ func testForkAndDeletionDuringAHold(t *testing.T) {
 	expect("POST", "/v1/groups/eu/transactions", payment("b", longHold), 202)
 	nodes[1].stop()
 	n1.must("POST", "/v1/groups/eu/transactions/b/abort", "")
-	n1.must("POST", "/v1/groups/late/restore?nodes=n1&from=eu", "")
+	n1.must("POST", "/v1/groups/late/restore?history=true&nodes=n1&from=eu", "")
 	n1.answerHas("", "/v1/groups/late/transactions/b", "aborted_by_caller")
 	n1.must("DELETE", "/v1/groups/late", "")
 }

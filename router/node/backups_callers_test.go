@@ -9,7 +9,7 @@ import (
 )
 
 // Programs before format 8 take a recording with settings for damaged.
-func TestARecordingHasSettingsOnlyForThoseWhoAsk(t *testing.T) {
+func TestARecordingHasSettingsUnlessTheyAreDeclined(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 1)
 	for _, m := range nodes { // the second one relays
@@ -18,7 +18,7 @@ func TestARecordingHasSettingsOnlyForThoseWhoAsk(t *testing.T) {
 			query, header string
 			want          bool
 		}{
-			{"", "", false},
+			{"", "", true},
 			{"?settings=true", "", true},
 			{"", "Lockstep-End: true", true},
 			{"?settings=false", "Lockstep-End: true", false},
@@ -41,11 +41,11 @@ func TestAForkNamesTheRolesThatReachIt(t *testing.T) {
 	m.grant(admin, "reports", "reader@g-*", "writer@g", "operator")
 	owner := m.grant(admin, "owner", "admin@g*")
 
-	m.answers(admin, "POST", "/v1/groups/g-before/restore?from=g", "", 201, `"roles":["admin@g*","member","reader@g-*"]`)
-	if text := m.answers(owner, "POST", "/v1/groups/g-other/restore?from=g", "", 201, `"hidden_roles":3`); strings.Contains(text, `"roles"`) {
+	m.answers(admin, "POST", "/v1/groups/g-before/restore?history=true&from=g", "", 201, `"roles":["admin@g*","member","reader@g-*"]`)
+	if text := m.answers(owner, "POST", "/v1/groups/g-other/restore?history=true&from=g", "", 201, `"hidden_roles":3`); strings.Contains(text, `"roles"`) {
 		t.Errorf("an admin of some groups learns the names of roles: %s", text)
 	}
-	if text := m.answers(admin, "POST", "/v1/groups/closed/restore?from=g", "", 201); strings.Contains(text, `roles"`) {
+	if text := m.answers(admin, "POST", "/v1/groups/closed/restore?history=true&from=g", "", 201); strings.Contains(text, `roles"`) {
 		t.Errorf("no role covers this name: %s", text)
 	}
 }

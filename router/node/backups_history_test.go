@@ -60,6 +60,10 @@ func testACopyWithoutHistoryHasNoDeletedRows(t *testing.T) {
 			}
 		}
 	}
+	n1.refuses("POST", "/v1/groups/earlier/restore?from=bank", "", 400, "malformed", "upgrade it to get --with-history")
+	if r := n1.restore("/v1/groups/present/restore?from=bank&history=false", nil); !r.NoHistory {
+		t.Errorf("history=false has kept the history: %+v", r)
+	}
 	r := n1.restore(fmt.Sprint("/v1/groups/earlier/restore/no-history?from=bank&at=", renamed.Revision), nil)
 	if !r.NoHistory || r.History.IDs != 2 || n1.balances("earlier") != "[{a 100}]" {
 		t.Errorf("the fork of an earlier revision is %+v with %+v", r, r.History)

@@ -96,11 +96,11 @@ func testABackupIsRestored(t *testing.T) {
 	}
 	awaits(t, "the copy is where it was asked for", func() bool { return fmt.Sprint(m2.copies("then")) == "[n1]" })
 	// Fork the same state from the live group's log.
-	n1.restore(fmt.Sprintf("/v1/groups/debug/restore?from=bank&at=%d", seventh.Revision), nil)
+	n1.restore(fmt.Sprintf("/v1/groups/debug/restore?history=true&from=bank&at=%d", seventh.Revision), nil)
 	if got := n1.balances("debug"); got != "[{a 93} {b 107}]" {
 		t.Errorf("the fork has %s", got)
 	}
-	n1.restore("/v1/groups/now/restore?from=bank", nil)
+	n1.restore("/v1/groups/now/restore?history=true&from=bank", nil)
 	if got := n1.balances("now"); got != rows {
 		t.Errorf("the fork of the present has %s", got)
 	}
@@ -287,7 +287,7 @@ func testRestoredGroupUsesItsClustersAuthentication(t *testing.T) {
 	now.restore("/v1/groups/bank/restore", []byte(backup))
 	// The other cluster's rules must not apply even briefly.
 	now.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
-	now.restore("/v1/groups/fork/restore?from=bank", nil)
+	now.restore("/v1/groups/fork/restore?history=true&from=bank", nil)
 	now.must("POST", "/v1/groups/fork/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 100}}`)
 
 	// A group restored by an older version still has the other catalog's state.
@@ -339,7 +339,7 @@ func testRecreatedGroupReusesNoRevisions(t *testing.T) {
 				t.Errorf("the changes from %d on: %d %s", from, got, text)
 			}
 		}
-		if _, _, text := nodes[0].ask("POST", fmt.Sprintf("%s-fork/restore?from=%s&at=%d", group, name, first.Revision), "", nil); !strings.Contains(text, "the group never had revision") {
+		if _, _, text := nodes[0].ask("POST", fmt.Sprintf("%s-fork/restore?history=true&from=%s&at=%d", group, name, first.Revision), "", nil); !strings.Contains(text, "the group never had revision") {
 			t.Errorf("a fork at a revision of the first group: %s", text)
 		}
 		first, before = next, after

@@ -68,7 +68,7 @@ func testTrustSpreadsDataThatTheLogLacks(t *testing.T) {
 		t.Errorf("n1 was rebuilt because %s", d.Reason)
 	}
 	each(nodes, func(m *member) { m.hasOwner("bank", "Anne2") })
-	const forkAt = "/v1/groups/fork/restore?from=bank&at="
+	const forkAt = "/v1/groups/fork/restore?history=true&from=bank&at="
 	// The log and the backup both have the revision of the choice, with Alice.
 	choice := fmt.Sprint(forkAt, n2.group().Revision)
 	n2.denies("POST", choice, "", "may have data that was rejected")

@@ -107,7 +107,7 @@ func testANodeWithAnOldCatalogHidesNoFork(t *testing.T) {
 	n2.erasureIs(api.ErasureWaiting)
 
 	gate.isClosed.Store(true)
-	n1.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n1", "")
+	n1.must("POST", "/v1/groups/staging/restore?history=true&from=bank&nodes=n1", "")
 	if e := n2.erasure(); !listsPlace(e, api.RemainsUnnamed, "") {
 		t.Errorf("n2 doesn't know the fork, but its list looks complete: %+v", e.Remains)
 	}

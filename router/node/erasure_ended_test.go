@@ -26,10 +26,10 @@ func testAListedPlaceStaysListedUntilAnErasureCoversItsEnd(t *testing.T) {
 	leftBehind([]*member{p.nodes[1], p.nodes[2], n1}, func() {}) // recovers the catalog, whose new shard must not hide later forks
 	each(p.nodes[1:], (*member).start)
 	p.do(`{"later": {"id": "'reminder'", "in": "30d", "call": "look", "params": {"id": "'%s'"}}}`, p.plant("a delayed call", engine.LeftDelayedCalls))
-	n1.must("POST", "/v1/groups/early/restore?from=bank&nodes=n1", "")
+	n1.must("POST", "/v1/groups/early/restore?history=true&from=bank&nodes=n1", "")
 	n1.run("/v1/tasks/backup/run?group=early", 200)
 	n1.beginErasure()
-	n1.must("POST", "/v1/groups/late/restore?from=bank&nodes=n1", "")
+	n1.must("POST", "/v1/groups/late/restore?history=true&from=bank&nodes=n1", "")
 	n1.erasureIs(api.ErasureDone)
 
 	p.do(`{"forget": {"id": "'reminder'"}}`)
@@ -112,7 +112,7 @@ func testTheSetAsideLogOfADeletedForkIsNotForgotten(t *testing.T) {
 	p := newPlantation(t, 3, 1, fastTicks)
 	n1, n2 := p.nodes[0], p.nodes[1]
 	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
-	n1.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n1,n2", "")
+	n1.must("POST", "/v1/groups/staging/restore?history=true&from=bank&nodes=n1,n2", "")
 	n1.untilKinds("staging", "n1 n2")
 	n1.must("POST", "/v1/groups/staging/verify", "") // n2 has it all
 	p.setAsideWithItsLog(n2, "staging")
@@ -179,7 +179,7 @@ func testAnErasureWaitsForTheCopyOfADeletedFork(t *testing.T) {
 	p.must("PUT", "/settings", `{"key_retention": "1m"}`)
 	key := p.plant("a row that the fork has too")
 	p.put("people", key)
-	n1.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n2", "")
+	n1.must("POST", "/v1/groups/staging/restore?history=true&from=bank&nodes=n2", "")
 	n1.untilKinds("staging", "n2")
 	p.remove("people", key)
 	p.halt.Store(new(func(node, step string) bool { return node == "n2" && strings.HasPrefix(step, "wipe ") }))

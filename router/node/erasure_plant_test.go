@@ -230,7 +230,7 @@ func (p *plantation) plantInCluster() {
 	passes(p.plantIn(".lockstep", "a backup", api.RemainsInBackups, api.RemainsInFork))
 	n1.run("/v1/tasks/backup/run?group=bank", 200)
 	passes(p.plantIn("n5/groups/", "a fork", api.RemainsInFork))
-	n1.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n5", "")
+	n1.must("POST", "/v1/groups/staging/restore?history=true&from=bank&nodes=n5", "")
 
 	n1.must("POST", bankCopies, `{"node": "n4", "kind": "standby"}`)
 	n1.must("POST", bankCopies, `{"node": "n5"}`)

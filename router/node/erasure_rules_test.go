@@ -96,7 +96,7 @@ func testAnErasureShowsATenantNoOtherNames(t *testing.T) {
 	p := newPlantation(t, 1, 1)
 	m := p.nodes[0]
 	m.run("/v1/tasks/backup/run?group=bank", 200)
-	m.must("POST", "/v1/groups/staging/restore?from=bank&nodes=n1", "")
+	m.must("POST", "/v1/groups/staging/restore?history=true&from=bank&nodes=n1", "")
 	admin, tenant, writer := m.grant("", "admin", "admin"), m.grant("", "tenant", "operator@bank"), m.grant("", "app", "writer")
 	m.enableAuthentication(admin)
 

@@ -301,7 +301,7 @@ var stateEvents = []struct {
 		awaits(g.m.t, "the window is closed", func() bool { return g.steps(`{"delete": {"table": "things", "key": [0], "optional": true}}`) == "held" })
 	}},
 	{"fork", true, func(g *eventGroup) {
-		g.must(g.admin, "POST", "/v1/groups/fork-2/restore?nodes=n1&from=fork", "", "")
+		g.must(g.admin, "POST", "/v1/groups/fork-2/restore?history=true&nodes=n1&from=fork", "", "")
 		g.name = "fork-2"
 	}},
 	{"restore", true, func(g *eventGroup) {

@@ -145,8 +145,8 @@ func testFilesAreInEveryCopy(t *testing.T) {
 	c1.put("open", "abc", "Idempotency-Key: k", "Content-Range: bytes 0-2/6").is(202)
 
 	n1.restore("/v1/groups/restored/restore?nodes=n2", []byte(n1.must("GET", "/v1/groups/bank/export", "")))
-	n1.restore("/v1/groups/fork/restore?from=bank&nodes=n1", nil)
-	n1.restore(fmt.Sprint("/v1/groups/then/restore?from=bank&nodes=n1&at=", first.Revision), nil)
+	n1.restore("/v1/groups/fork/restore?history=true&from=bank&nodes=n1", nil)
+	n1.restore(fmt.Sprint("/v1/groups/then/restore?history=true&from=bank&nodes=n1&at=", first.Revision), nil)
 	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n2"}`)
 	c2.get("/v1/groups/then/files/a").has(200, old)
 	for _, group := range []string{"restored", "fork", "bank"} {

@@ -159,7 +159,7 @@ GET /v1/cluster/logs/system?shard=1
 GET /v1/cluster/restore
 POST /v1/cluster/restore  {"finish": true}
 POST /v1/cluster/resume
-POST /v1/groups/copied/restore?from=bank&nodes=n1
+POST /v1/groups/copied/restore?history=true&from=bank&nodes=n1
 GET /v1/groups/bank/past
 POST /v1/groups/present/restore/no-history?from=bank&nodes=n1
 POST /v1/groups  {"name": "queue", "nodes": ["n1"]}

@@ -125,7 +125,7 @@ func TestSlowPushDelivery(t *testing.T) {
 	shows(shop+consumer, "answered 500")
 
 	t.Log("a fork sends nothing until it is resumed")
-	n1.restore(fork+"/restore?from=shop", nil)
+	n1.restore(fork+"/restore?history=true&from=shop", nil)
 	receiver.locked(func() { receiver.refuses = 0 })
 	receiver.expect(t, "shop", 51, 100)
 	awaits(t, "the fork's paused task", func() bool {

@@ -226,7 +226,7 @@ func TestSlowForksAndRestoredGroupsHaveVersionsAndStartNothing(t *testing.T) {
 	m := cluster(t, 1, 1, runsPrograms)[0]
 	original := m.rolledOut(m.deploy("bank", "app", d.program("one")), api.RolloutDone)
 	m.restore("/v1/groups/restored/restore?nodes=n1", []byte(m.must("GET", "/v1/groups/bank/export", "")))
-	m.restore("/v1/groups/fork/restore?from=bank&nodes=n1", nil)
+	m.restore("/v1/groups/fork/restore?history=true&from=bank&nodes=n1", nil)
 	d.has("app starts one")
 	for _, group := range []string{"restored", "fork"} {
 		list, statuses := m.versions(group, "app")

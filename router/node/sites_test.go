@@ -295,7 +295,7 @@ func testWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 	east[0].run("/v1/tasks/backup/run?group=bank", 200)
 	restored := make(chan string, 1)
 	go func() {
-		_, _, text := west[0].ask("POST", "/v1/groups/late/restore?from=bank&timeout=120", "", nil)
+		_, _, text := west[0].ask("POST", "/v1/groups/late/restore?history=true&from=bank&timeout=120", "", nil)
 		restored <- text
 	}()
 	wait.For(t, "the restored state is ready", reached)
@@ -331,10 +331,10 @@ func testWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 	if text := <-restored; !strings.Contains(text, "has failed over") || !strings.Contains(text, "not_applied") {
 		t.Errorf("a restore from before the failover ends with %s", text)
 	}
-	west[0].restore("/v1/groups/late/restore?from=bank", nil)
+	west[0].restore("/v1/groups/late/restore?history=true&from=bank", nil)
 
 	// Had the old site only been cut off, it would have gone on with its backups.
-	west[0].denies("POST", "/v1/groups/then/restore?from=bank&at="+failedOver.UTC().Format(time.RFC3339Nano), "", "the site that the cluster left")
+	west[0].denies("POST", "/v1/groups/then/restore?history=true&from=bank&at="+failedOver.UTC().Format(time.RFC3339Nano), "", "the site that the cluster left")
 	west[0].run("/v1/tasks/backup/run?group=bank", 200)
 	for owner, run := range map[backups.Owner]uint64{{}: 1, {Cluster: "0123456789abcdef", Shard: 2}: 2 * catalog.EraGap} { // and another cluster's
 		if err := os.WriteFile(filepath.Join(place, backups.FileName(owner, "bank", time.Now().Add(time.Hour), 1, run)), nil, 0o600); err != nil {

@@ -51,7 +51,7 @@ func (m *member) neglectTimers() {
 	m.awaitMetric(`lockstep_delayed_calls_failed{group="beat"} 1`)
 	m.must("PUT", beatGroup+"/settings", `{"timers_per_second": 2}`)
 	m.delayCalls("nothing", "0s", 100)
-	m.restore("/v1/groups/copy/restore?from=beat", nil)
+	m.restore("/v1/groups/copy/restore?history=true&from=beat", nil)
 }
 
 // awaitBeats waits for some more runs than before, checks that none is missing, and returns their number.

@@ -58,14 +58,11 @@ func (bk *Manager) restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
 	settings = cmp.Or(settings, begin.Settings)
-	if !spec.WithSettings { // otherwise it moves its copies as the original did
-		spec.Settings = admin.SettingsOfNewGroup(bk.Catalog.Current(), spec.GroupSpec)
-	}
-	leftOut, err := takeSettings(&spec, settings)
+	leftOut, err := takeSettings(&spec, settings, bk.Catalog.Current())
 	if hasCatalogRows(begin.Group, settings) {
 		spec.Labels = callers.ReservedLabels(spec.Labels)
 	}
-	if err == nil && spec.WithSettings {
+	if err == nil && settings != "" && !spec.DefaultSettings {
 		nodes, err = bk.mayRestore(ctx, &spec) // policies may choose by its labels
 	}
 	var share clusterbackup.Group // zero unless the group continues

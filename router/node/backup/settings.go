@@ -9,32 +9,31 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/callers"
+	"lockstep/router/node/admin"
 	"lockstep/router/node/catalog"
 )
 
-// takeSettings gives a spec the recorded settings and labels if it wants them. Otherwise it returns
-// their names. recorded is empty if they are unknown.
-func takeSettings(spec *api.RestoreSpec, recorded string) (leftOut []string, err error) {
-	refuse := func(detail string) ([]string, error) {
-		return nil, &api.Problem{Code: "invalid", Group: spec.Name, Detail: detail + ": restore it without them, and then use lockstep group settings; nothing was made"}
+// takeSettings gives a spec the recorded settings and labels. If it declines them, the result has their names.
+// recorded is empty if they are unknown.
+func takeSettings(spec *api.RestoreSpec, recorded string, cat *catalog.Catalog) (leftOut []string, err error) {
+	refuse := func(detail, remedy string) ([]string, error) {
+		return nil, &api.Problem{Code: "invalid", Group: spec.Name, Detail: detail + ": " + remedy + ", and then use lockstep group settings; nothing was made"}
 	}
 	if recorded == "" && spec.WithSettings {
-		return refuse("the recording doesn't have the group's settings, because it is from before format 8 or was exported without settings=true")
-	} else if recorded == "" {
-		return nil, nil
+		return refuse("the recording doesn't have the group's settings, because it is from before format 8 or was exported without them", "restore it without them")
 	}
-	var was catalog.Recorded
-	var settings map[string]any
-	if err = json.Unmarshal([]byte(recorded), &was); err == nil && was.Settings != nil {
-		d := json.NewDecoder(bytes.NewReader(was.Settings))
-		d.UseNumber()
-		err = d.Decode(&settings)
+	was, settings, err := parseRecorded(recorded)
+	keeps := recorded != "" && !spec.DefaultSettings
+	if keeps && err != nil {
+		return refuse("the recording's settings can't be read", "give --default-settings (settings=false)")
 	}
-	switch {
-	case spec.WithSettings && err != nil:
-		return refuse("the recording's settings can't be read")
-	case spec.WithSettings:
+	if keeps {
 		spec.Settings, spec.Labels = settings, was.Labels
+	}
+	if !spec.OfCluster { // that group is not new, so it moves its copies as before
+		spec.Settings = admin.SettingsOfNewGroup(cat, spec.GroupSpec)
+	}
+	if keeps {
 		return nil, nil
 	}
 	maps.DeleteFunc(settings, func(key string, value any) bool { return reflect.DeepEqual(value, spec.Settings[key]) })
@@ -44,6 +43,21 @@ func takeSettings(spec *api.RestoreSpec, recorded string) (leftOut []string, err
 		leftOut = append(leftOut, "labels")
 	}
 	return leftOut, nil
+}
+
+// parseRecorded reads a recording's settings with exact numbers. An empty text has none.
+func parseRecorded(recorded string) (was catalog.Recorded, settings map[string]any, err error) {
+	if recorded == "" {
+		return was, nil, nil
+	}
+	err = json.Unmarshal([]byte(recorded), &was)
+	if err != nil || was.Settings == nil {
+		return was, nil, err
+	}
+	d := json.NewDecoder(bytes.NewReader(was.Settings))
+	d.UseNumber()
+	err = d.Decode(&settings)
+	return was, settings, err
 }
 
 // hasCatalogRows reports whether a recording is of a catalog, or of a group that comes from one. Such rows

@@ -42,7 +42,8 @@ func (f *restoreFlags) flags(c *cobra.Command) {
 	f.form.AddFlag(c)
 	c.Flags().StringSliceVar(&f.Nodes, "nodes", nil, "the `NODES` that hold its copies")
 	c.Flags().IntVar(&f.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; default 3, or as many as there are nodes")
-	c.Flags().BoolVar(&f.WithSettings, "with-settings", false, "give it the settings and labels of the original group, instead of the defaults")
+	c.Flags().BoolVar(&f.WithSettings, "with-settings", false, "fail if the original's settings and labels are unknown")
+	c.Flags().BoolVar(&f.DefaultSettings, "default-settings", false, "give it the default settings and no labels, instead of the original's")
 	c.Flags().BoolVar(&f.NoHistory, "no-history", false, "leave out the past: earlier revisions, deleted rows, ids, messages and drops")
 }
 
@@ -50,6 +51,8 @@ func (f *restoreFlags) check() error {
 	switch {
 	case len(f.Nodes) > 0 && f.Copies != 0:
 		return cli.Usagef("give --nodes or --copies, not both")
+	case f.WithSettings && f.DefaultSettings:
+		return cli.Usagef("give --with-settings or --default-settings, not both")
 	case f.Copies < 0:
 		return cli.Usagef("--copies: must be at least 1")
 	}
@@ -67,7 +70,7 @@ func restoreCommand(a *cli.App) *cobra.Command {
 cluster. The file is checked first. Then a node executes it and compares its digests.
 Outcomes are restored too, so a transaction that is resent with its id doesn't run
 twice. So are earlier revisions with their deleted rows. --no-history leaves out all
-of that, as for lockstep group fork.
+of that, as for lockstep group fork. The group keeps its settings and labels.
 
 --at restores the state at a revision or time within the recording. If you give several
 files, such as full backups and the logs between them, the command picks those it needs.
@@ -232,17 +235,16 @@ group's creation, otherwise from a backup on the answering node. The source grou
 working. Schedules, delayed calls, push consumers and the removal of expired files and
 messages are paused in the new group. The command says how to resume them. Rows still expire.
 
-The new group also has the original's history: its readers see deleted rows in earlier
-revisions and in the change feed. --no-history leaves out those, and all ids and
+Choose what the new group has of the past. With --with-history, its readers see deleted rows
+in earlier revisions and in the change feed. --no-history leaves out those, and all ids and
 outcomes, messages, dropped tables and columns, failed calls, removed files and uploads.
 It gives up a schema change in progress. Files, consumers, delayed calls and unfinished
-runs over a table stay.
+runs over a table stay, and so do the settings and labels.
 
 Roles with a pattern such as bank* reach the new group if its name fits. The command
 names them. To see them first, give --dry-run, which checks nothing else.`,
-		Example: `  lockstep group fork bank bank-trial
-  lockstep group fork bank@1042 bank-debug
-  lockstep group fork bank-trial staging --no-history`,
+		Example: `  lockstep group fork bank bank-trial --no-history
+  lockstep group fork bank@1042 bank-debug --with-history`,
 		Args: cobra.ExactArgs(2),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
 			var past bool
@@ -255,10 +257,14 @@ names them. To see them first, give --dry-run, which checks nothing else.`,
 			if dryRun {
 				return foreseeRoles(a, cmd, &f, args[1])
 			}
+			if f.WithHistory == f.NoHistory {
+				return cli.Usagef("give either --no-history or --with-history, which lets the readers of %s see deleted rows", cli.Plain(args[1]))
+			}
 			return makeGroup(a, cmd, &f, args[1], nil, func() string { return "forking " + args[0] })
 		}),
 	}
 	f.flags(c)
+	c.Flags().BoolVar(&f.WithHistory, "with-history", false, "keep the past, so that the new group's readers can see deleted rows")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "name the roles that would reach the new group, and create nothing")
 	return c
 }
@@ -287,10 +293,10 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 	if json.Unmarshal(doc, &r) == nil && body == nil && r.Restored/entry.EraGap < r.Revision/entry.EraGap {
 		fmt.Fprintln(a.Err, oldSiteWarning)
 	}
-	if r.SettingsUnknown {
+	if r.SettingsUnknown && !f.DefaultSettings {
 		fmt.Fprintf(a.Err, "The recording doesn't have the original's settings, so it has the defaults. See lockstep group settings %s.\n", cli.Plain(group))
 	} else if len(r.LeftOut) > 0 {
-		fmt.Fprintf(a.Err, "It has the defaults instead of the original's %s. To take those, create it with --with-settings.\n", cli.Plain(strings.Join(r.LeftOut, ", ")))
+		fmt.Fprintf(a.Err, "It has the defaults instead of the original's %s.\n", cli.Plain(strings.Join(r.LeftOut, ", ")))
 	}
 	history.NoteRestored(a.Err, &r)
 	listRoles(a.Err, &r)

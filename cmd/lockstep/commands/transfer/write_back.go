@@ -58,7 +58,7 @@ If a row breaks a check, a reference or a unique index, the others are written a
 exit code is 1. So it is if both groups may have given the number of a row's parent to
 different rows. Nothing is written if only one of the groups has converted a column.
 A dry run has the exit code that it predicts.`,
-		Example: `  lockstep group fork bank@1041 bank-before
+		Example: `  lockstep group fork bank@1041 bank-before --with-history
   lockstep group write-back bank-before --to bank --dry-run
   lockstep group write-back bank-before --to bank --tables accounts --where 'row.balance > 0'
   lockstep group write-back bank-before --to bank --overwrite-until 1042

@@ -104,7 +104,7 @@ func match(all []api.GroupStatus, pattern string) (m Match, err error) {
 	for _, s := range covered {
 		if missing := slices.DeleteFunc(s.Groups(), isPresent); len(missing) > 0 {
 			return m, fmt.Errorf("%s has only a part of the series %s, because these groups don't exist or you have no role in them: %s; "+
-				"restore a lost group with --with-settings, finish an interrupted lockstep apply, or name one group", pattern, s, strings.Join(missing, ", "))
+				"restore a lost group, finish an interrupted lockstep apply, or name one group", pattern, s, strings.Join(missing, ", "))
 		}
 	}
 	return m, nil
