@@ -23,6 +23,7 @@ func compileRules(col *Column, c tree.Cursor, env *lang.Env) {
 	if env.Version() < lang.ApplicationsVersion {
 		return
 	}
+	compileInSQL(col, c, env)
 	before := c.Problems.Len()
 	if compileScale(col, c); c.Problems.Len() == before {
 		compileOneOf(col, c.Field("one_of"))
@@ -119,6 +120,7 @@ func (t *Table) listRules(columns tree.Cursor) {
 			t.Sequences = append(t.Sequences, i)
 		}
 	}
+	t.checkInSQL(columns)
 	if len(t.Sequences) > MaxSequences {
 		columns.Fail(tree.Invalid, "%d sequences; a table has at most %d", len(t.Sequences), MaxSequences)
 	}

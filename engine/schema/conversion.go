@@ -32,6 +32,9 @@ func columnFields(env *lang.Env) []string {
 	if env.Version() >= lang.UpkeepVersion {
 		fields = append(fields, "again", "computed")
 	}
+	if env.Version() >= lang.SafetyVersion {
+		fields = append(fields, "sql_name", "sql_hidden")
+	}
 	return fields
 }
 

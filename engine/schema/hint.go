@@ -34,6 +34,8 @@ func languageOfField(p *Problem) uint32 {
 		return lang.EvolutionVersion
 	case slices.Contains([]string{"again", "computed", "where"}, p.UnknownField) && inTable:
 		return lang.UpkeepVersion
+	case slices.Contains([]string{"sql_name", "sql_hidden"}, p.UnknownField) && inTable:
+		return lang.SafetyVersion
 	}
 	return 0
 }

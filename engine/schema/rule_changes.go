@@ -70,6 +70,8 @@ func (p *Plan) rules(before, t *Table) {
 		}
 		p.field(place+".one_of", was.OneOf != nil, col.OneOf != nil, !slices.EqualFunc(was.sorted, col.sorted, value.Equal))
 		p.field(place+".sequence", was.Sequence, col.Sequence, false)
+		p.field(place+".sql_name", was.SQLName != "", col.SQLName != "", was.SQLName != col.SQLName)
+		p.field(place+".sql_hidden", was.SQLHidden, col.SQLHidden, false)
 		if was.Computed != nil && col.Computed == nil {
 			p.Drops = append(p.Drops, place+".computed")
 			p.Warn(place, "it is no longer computed, so writes of other columns leave its value as it is")

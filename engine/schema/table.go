@@ -147,6 +147,8 @@ type Column struct {
 	Sequence bool          // a new row that omits the column gets the next number
 	Computed *Formula      // nil: writers give its values
 
+	InSQL
+
 	sorted      []value.Value // OneOf, ascending
 	defaultText string        // canonical text of the default, to detect changes
 	from        source

@@ -198,6 +198,7 @@ func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
 	if err := cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess()); err != nil {
 		return nil, err
 	}
+	c.useSQLNames(s)
 	if r.types != "" {
 		if s.marks, err = r.written.arguments(s.params); err != nil {
 			return nil, err

@@ -99,7 +99,7 @@ func (w *writer) insertedColumns(s *ast.InsertStmt) (into []target, err error) {
 			return nil, w.invalidAt(w.name, "the order of the columns is not certain, because the schema %s: name them, as in insert into %s (%s)",
 				cause, t.Name, strings.Join(t.Names(order), ", "))
 		}
-		if t.Columns[column].Computed == nil {
+		if t.Columns[column].Computed == nil && !isHidden(t, column) {
 			into = append(into, target{table: t, column: column})
 		}
 	}

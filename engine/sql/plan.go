@@ -95,7 +95,11 @@ func (t *table) declaredColumns() (columns []string) {
 		if i >= len(t.Columns) {
 			name = sqlite3.QuoteIdentifier(t.Columns[column].RenamedFrom)
 		}
-		text := name + " " + typ.declared + " COLLATE " + typ.collation
+		text := name + " " + typ.declared
+		if t.Columns[column].SQLHidden {
+			text += " HIDDEN"
+		}
+		text += " COLLATE " + typ.collation
 		if !t.Columns[column].Optional {
 			text += " NOT NULL" // otherwise min() can't use an index
 		}

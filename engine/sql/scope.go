@@ -11,7 +11,6 @@ import (
 	"github.com/sqlc-dev/meyer/ast"
 
 	"lockstep/engine/lang"
-	"lockstep/engine/schema"
 )
 
 // scope has the names that one level of a statement defines. SQLite has accepted the statement,
@@ -411,7 +410,7 @@ func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (c
 			if i >= len(t.Columns) && column != t.RevisionIndex() {
 				name = t.Columns[column].RenamedFrom
 			}
-			columns = append(columns, output{name: name, hidden: name == schema.RevisionField, operand: operand{form: formOfKind(kindOf(t, column), name)}})
+			columns = append(columns, output{name: name, hidden: isHidden(t, column), operand: operand{form: formOfKind(kindOf(t, column), name)}})
 		}
 		return columns
 	}

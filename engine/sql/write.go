@@ -431,7 +431,7 @@ func (w *writer) compileReturning() error {
 		}
 	}
 	for _, c := range w.returning {
-		name, e := nameOf(c, w.source), bare(c.Expr)
+		name, e := w.returnedName(c), bare(c.Expr)
 		column, plain := t.RowType.Shape.Index(foldCase(columnIn(e)))
 		if ref, ok := e.(*ast.QualifiedRef); ok {
 			plain = plain && len(ref.Parts) == 2 && (lower(ref.Parts[0]) == lower(w.name.Name) || lower(ref.Parts[0]) == lower(w.alias))
@@ -440,7 +440,9 @@ func (w *writer) compileReturning() error {
 			return w.invalidAt(star, "RETURNING has only the columns of %s: write *", t.Name)
 		} else if ok {
 			for _, column := range w.conn.columnsOf(t) {
-				add(t.Columns[column].Name, column)
+				if !isHidden(t, column) {
+					add(t.Columns[column].ResultName(), column)
+				}
 			}
 		} else if plain {
 			add(name, column)

@@ -38,6 +38,8 @@ column:
     on_delete: &on_delete {is: on_delete, doc: "What deleting the referenced row does: abort (restrict, the default), delete this row (cascade), or clear the reference (set_null)."}
     from: {is: expr, doc: "An expression that converts or computes the column in existing rows. It sees the row as old."}
     computed: {is: expr, doc: "An expression that gives the value whenever the row is written. It sees the other columns as row. Language 8."}
+    sql_name: {type: string, doc: "The column's name in SQL's results, such as CustomerID. Language 10."}
+    sql_hidden: {type: boolean, doc: "Leaves the column out of SQL's *, and of an INSERT that names no columns. Language 10."}
     again: {type: integer, minimum: 1, doc: "Repeats a from that has already run: 1 for the first repeat, 2 for the next. Language 8."}
     renamed_from: *renamed
 
