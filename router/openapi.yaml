@@ -1032,7 +1032,7 @@ paths:
       description: >-
         It needs an admin and format 9. The call keeps its time, params and sender, and gets all its attempts. It must fit the present schema.
         The answer is `conflict` unless `replaces` is right, `overdue` if the call would be made at once,
-        and `forbidden` if the call that it would replace runs as another user or with other claims.
+        and `forbidden` if the call that it would replace belongs to another caller or has other claims.
       parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CallRestoration'}}}}
       responses:
@@ -2965,7 +2965,7 @@ components:
         changed: {type: boolean}
         dry_run: {type: boolean}
         bound_ms: {type: integer, format: int64, description: 'In a dry run, when the role was created or last rebound. Its names keep their meaning of that time'}
-        unchecked: {type: array, items: {type: string}, description: 'Groups whose schema the responding node does not know'}
+        unchecked: {type: array, items: {type: string}, description: 'Groups that have no schema, or whose copies do not answer'}
         warnings: {type: array, items: {type: string}, description: 'Where a schema lets the holders do more than the rules suggest'}
         document: {$ref: '#/components/schemas/Role'}
         status: {type: string}
@@ -3753,6 +3753,15 @@ components:
         lost: {type: array, items: {$ref: '#/components/schemas/SchemaLoss'}, description: 'The data that is dropped or deleted'}
         passes: {type: array, items: {$ref: '#/components/schemas/SchemaPass'}}
         dependants: {type: array, items: {$ref: '#/components/schemas/SchemaDependant'}, description: 'What the change breaks, up to 1,000 of them'}
+        breaches:
+          type: array
+          description: How the change would let a role do more than its conditions say. Only a refusal has them.
+          items:
+            type: object
+            required: [detail]
+            properties:
+              role: {type: string, description: Missing if the caller may not read roles}
+              detail: {type: string, description: 'The place, the problem and the edit'}
         more_dependants: {type: integer, format: int64, description: How many the list leaves out}
         warnings: {type: array, items: {type: string}, description: What the change does that may be unexpected; each starts with its place}
     SchemaDependant:

@@ -89,7 +89,7 @@ type RoleResult struct {
 	DryRun  bool   `json:"dry_run"`
 	// BoundMillis is the time from which the names of an existing role have their meaning. Only a dry run tells it.
 	BoundMillis int64 `json:"bound_ms,omitempty"`
-	// Unchecked lists the role's groups whose schema this node doesn't know. Their conditions are
+	// Unchecked lists the role's groups that have no schema, or whose copies don't answer. Their conditions are
 	// compiled on first use.
 	Unchecked []string        `json:"unchecked,omitempty"`
 	Document  json.RawMessage `json:"document"`

@@ -48,7 +48,15 @@ type SchemaPlan struct {
 	Dependants     []SchemaDependant `json:"dependants,omitempty"`
 	MoreDependants int               `json:"more_dependants,omitempty"` // beyond the limit of the list
 
+	Breaches []RoleBreach `json:"breaches,omitempty"` // they refuse the change
+
 	Warnings []string `json:"warnings,omitempty"` // each starts with its place
+}
+
+// RoleBreach is a way in which a schema would let a role do more than its conditions say.
+type RoleBreach struct {
+	Role   string `json:"role,omitempty"` // empty if the caller may not read roles
+	Detail string `json:"detail"`         // the place, the problem and the edit
 }
 
 func (p *SchemaPlan) Empty() bool {

@@ -32,7 +32,9 @@ func TestRolesAreWarnedOfWhatFormat7Permits(t *testing.T) {
 	m := cluster(t, 1, 0, func(cfg *node.Config) { node.KnowFormat(cfg, engine.FormatGuards) })[0]
 	m.must("POST", "/v1/groups", `{"name": "tenants", "nodes": ["n1"]}`)
 	m.must("PUT", tenants+"/schema", tenantsSchema)
-	wantParts(t, m.must("PUT", "/v1/roles/tenant", tenantRole), "can evaluate all functions", "can use up the sequence of notes", "needs language 8")
+	m.answers("", "PUT", "/v1/roles/tenant", tenantRole, 422, "erase will run as the group", "needs language 8")
+	withoutRows := strings.Replace(tenantRole, `"rows": {"notes": "row.id > 1"}`, `"when": "true"`, 1)
+	wantParts(t, m.must("PUT", "/v1/roles/tenant", withoutRows), "can evaluate all functions", "can use up the sequence of notes")
 	m.wantAnswers("", [][4]string{
 		{"PUT", "/v1/roles/f", `{"role": "f", "functions": ["*"]}`, "lockstep cluster format 8"},
 		{"PUT", "/v1/roles/f", `{"role": "f", "call": ["put"]}`, "can use up the sequence of notes"},
@@ -99,7 +101,8 @@ func TestRightsCoverPrivateCallsErrorsAndTheAuditLog(t *testing.T) {
 	m.must("POST", "/v1/groups", `{"name": "tenants", "nodes": ["n1"]}`)
 	m.must("PUT", "/v1/roles/tenant", tenantRole)
 	const escape, send, worker = "procedures.soon.steps[0]: erase will run as the group", tenants + "/transactions", tenants + "/topics/news/consumers/w"
-	m.wantAnswers("", [][4]string{{"PUT", tenants + "/schema", tenantsSchema, escape}, {"PUT", "/v1/roles/tenant", tenantRole, escape}})
+	m.answers("", "PUT", tenants+"/schema", tenantsSchema, 422, escape)
+	m.must("PUT", tenants+"/schema", strings.Replace(tenantsSchema, `"in":`, `"run_as": "group", "in":`, 1))
 	tokens := map[string]string{}
 	for _, role := range []string{"admin", "operator", "writer", "tenant"} {
 		tokens[role] = m.grant("", "the-"+role, role)
@@ -144,7 +147,7 @@ func TestRightsCoverPrivateCallsErrorsAndTheAuditLog(t *testing.T) {
 	})
 	m.wantAnswers(tokens["tenant"], [][4]string{{"POST", tenants + "/query", `{"steps": [], "return": "voucher()"}`, "4711"}})
 	if status, text := m.as(tokens["admin"], "PUT", tenants+"/schema", strings.Replace(tenantsSchema, `"in":`, `"run_as": "caller", "in":`, 1)); status != 200 || strings.Contains(text, "warnings") {
-		t.Errorf("after following the warning: %s", text)
+		t.Errorf("with the rights of the caller: %s", text)
 	}
 	awaitsAll(t, []*member{m}, "one record for each run, import, barrier and cancelled upload", func(m *member) bool {
 		_, text := m.as(tokens["admin"], "GET", "/v1/audit", "")

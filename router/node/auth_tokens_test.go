@@ -41,7 +41,7 @@ func TestSlowAuthentication(t *testing.T) {
 	nodes[2].enableAuthentication(admin)
 	awaitsAll(t, all, "nobody may ask", func(n *member) bool { status, _ := n.as("", "GET", "/v1/status", ""); return status == 401 })
 
-	if status, text := nodes[0].as(admin, "PUT", "/v1/roles/till", "role: till\ngroup: bank\ncall: [transfer]\nread: [{table: accounts, when: \"row.owner == caller.name\"}]"); status != 201 {
+	if status, text := nodes[0].as(admin, "PUT", "/v1/roles/till", "role: till\ngroup: bank\ncall: [{procedure: transfer, when: 'true'}]\nread: [{table: accounts, when: \"row.owner == caller.name\"}]"); status != 201 {
 		t.Fatalf("the role: %d %s", status, text)
 	}
 	tokens := map[string]string{

@@ -57,7 +57,7 @@ procedures:
 	at := fmt.Sprint("?at_revision=", written.Revision)
 	const feed = "GET /changes?follow=false&from=0"
 	for name, tables := range map[string]string{"some": "people, links, slips, chores", "own": "{table: people, when: row.id == 1}, links", "every": "'*'"} {
-		token := g.holderOf(name, "call: [all]\nread: ["+tables+"]")
+		token := g.holderOf(name, "call: [{procedure: all, when: 'true'}]\nread: ["+tables+"]")
 		for request, part := range map[string]string{
 			feed:                           "Bob",
 			"GET /tables" + at:             "by_name",

@@ -126,7 +126,7 @@ func checkFileRetention(c fileClient) {
 // checkFileRights turns authentication on.
 func checkFileRights(t *testing.T, nodes ...*member) {
 	n1 := nodes[0]
-	n1.must("PUT", "/v1/roles/clerk", `{"role": "clerk", "group": "bank", "files": {"read": ["forms/"], "write": ["receipts/2"]}}`)
+	n1.must("PUT", "/v1/roles/clerk", `{"role": "clerk", "group": "bank", "files": {"read": ["forms/"], "write": ["receipts/2/"]}}`)
 	n1.must("PUT", "/v1/roles/rows", `{"role": "rows", "group": "bank", "read": ["*"]}`)
 	form := fileContent(1, filePiece+1)
 	var secret api.FileInfo
@@ -142,7 +142,7 @@ func checkFileRights(t *testing.T, nodes ...*member) {
 	session := n1.session(tokens["writer"], `{"role": "clerk"}`)
 	feed := fmt.Sprint("/v1/groups/bank/changes?follow=false&from=", secret.Revision)
 	for _, m := range nodes {
-		c, own := m.files(t), "receipts/2"+m.cfg.Name
+		c, own := m.files(t), "receipts/2/"+m.cfg.Name
 		awaits(t, "the node asks for tokens", func() bool { return c.get("secret").status == 401 })
 		c.put("secret", "x").is(401)
 		for _, clerk := range []string{as["clerk"], bearer(session)} {
@@ -151,12 +151,12 @@ func checkFileRights(t *testing.T, nodes ...*member) {
 			c.get(own, clerk).has(200, form)
 			c.send("DELETE", own, "", clerk).is(200)
 			c.put("forms/a", "x", clerk).is(403, "may not write")
-			c.put("receipts/1", "", clerk, "Idempotency-Key: k", "Content-Range: bytes */*").is(403, "may not write")
+			c.put("receipts/20/a", "", clerk, "Idempotency-Key: k", "Content-Range: bytes */*").is(403, "may not write")
 			c.send("DELETE", "forms/a", "", clerk).is(403, "may not write")
 			for _, path := range []string{"secret", "missing", "forms", bankFiles, bankFiles + "?prefix=forms"} {
 				c.get(path, clerk).is(403, "may not read")
 			}
-			if c.list("prefix=forms/", clerk).Usage == nil || c.list("prefix=receipts/2", clerk).Usage != nil {
+			if c.list("prefix=forms/", clerk).Usage == nil || c.list("prefix=receipts/2/", clerk).Usage != nil {
 				t.Error("the usage must be shown exactly to those who may read the whole folder")
 			}
 		}

@@ -44,6 +44,7 @@ func (n *Node) listSubjects() subject.List {
 		erasure.Subject(erasure.Deps{
 			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Former: n.reconciler,
 		}),
+		n.authority.RoleSubject(),
 	)
 }
 

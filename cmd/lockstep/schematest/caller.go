@@ -106,6 +106,9 @@ func (w identity) table(c *program.Compiled) (*access.Table, error) {
 	if problems := w.role.Check(c, c.Env()); problems != nil {
 		return nil, fmt.Errorf("the role %s doesn't fit the schema: %s", w.role.Name, problems[0])
 	}
+	if problems := w.role.Refusals(c); problems != nil {
+		return nil, fmt.Errorf("a node would refuse the role %s: %s", w.role.Name, problems[0])
+	}
 	if w.user.Name != "" && !w.role.Users { // only a writer can issue such a session
 		t.Callers[0].Roles = []string{access.Writer}
 	}

@@ -12,6 +12,7 @@ import (
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
+	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
 )
@@ -46,6 +47,7 @@ type Deps struct {
 	Catalog    Catalog
 	Replicas   Replicas
 	Monitor    Monitor
+	Remote     Remote
 	Supervisor Supervisor
 	Admin      Admin
 	Hooks      Hooks
@@ -70,6 +72,12 @@ type Monitor interface {
 	AskStatus(id txlog.NodeID) (answered bool)
 	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
 	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
+}
+
+// Remote is implemented by remote.Caller.
+type Remote interface {
+	AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+	Servers(cat *catalog.Catalog, group string) []txlog.NodeID
 }
 
 // Supervisor is implemented by supervisor.Supervisor.

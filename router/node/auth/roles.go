@@ -19,10 +19,7 @@ import (
 // abortManyRoles is the abort code for exceeding access.MaxRoles.
 const abortManyRoles = "many_roles"
 
-// maxRoleWarnings limits an answer, because a role can cover thousands of groups.
-const maxRoleWarnings = 100
-
-// PutRole stores a role, unless it is invalid in a group that it covers.
+// PutRole stores a role, unless it is invalid or has an access.Breach in a group that it covers.
 func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResult, error) {
 	name, result := put.Name, api.RoleResult{Role: put.Name, DryRun: put.DryRun}
 	r, problems := access.Parse(put.Document)
@@ -76,23 +73,8 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 	if (!there || put.Rebind) && au.Catalog.ClusterFormat() >= engine.FormatGuards {
 		applied, result.Changed = max(au.Self.Clock.Now().UnixMilli(), applied+1), true
 	}
-	for _, g := range au.Catalog.Current().Groups {
-		if !access.Covers(r.Group, g.Name) || callers.IsReserved(g.Labels) {
-			continue
-		}
-		c := au.Replicas.Get(g.Name)
-		if c == nil || !c.CaughtUp() || c.State.Compiled() == nil {
-			result.Unchecked = append(result.Unchecked, g.Name)
-			continue
-		}
-		if problems := c.CheckRole(put.Document, applied); problems != nil {
-			return result, catalog.InvalidDocument("in the group "+g.Name+" the role", problems)
-		}
-		for _, text := range r.Warnings(c.State.Compiled(), upkeep, "this role") {
-			if len(result.Warnings) < maxRoleWarnings {
-				result.Warnings = append(result.Warnings, "in the group "+g.Name+", "+text)
-			}
-		}
+	if err := au.reviewInGroups(ctx, r, proposedRole{Document: put.Document, AppliedMillis: applied}, &result); err != nil {
+		return result, err
 	}
 	if put.DryRun || !result.Changed {
 		if !put.Only.Holds(known.Version) {

@@ -16,6 +16,9 @@ const upgradeToConsent = ". A lockstep command or client before version 0.2.0 ca
 // the whole plan, so that a person needs to be asked only once.
 func (c *Replica) objection(doc *rehearsal, put *api.SchemaPut, revision uint64) error {
 	plan := &doc.plan
+	if len(plan.Breaches) > 0 && doc.underWay == 0 { // a change that has begun goes on anyway
+		return c.breachesRoles(plan)
+	}
 	lacks := func(given api.Consent) bool {
 		return given == api.ConsentRefuse || given == api.ConsentUnsaid && !put.DryRun
 	}

@@ -33,6 +33,7 @@ func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *api.Sch
 	for i, text := range plan.Warnings {
 		plan.Warnings[i] = api.NameGroup(text, c.Group)
 	}
+	plan.Breaches = c.newBreaches(view.Compiled(), r.Next, put)
 	known, err := c.dependants(view.View, r.Next, put.HideRoles)
 	all := slices.Concat(known, r.Dependants)
 	for _, d := range all[:min(len(all), shownDependants)] {

@@ -88,7 +88,9 @@ func roleApply(a *cli.App) *cobra.Command {
   group: bank                      # or a pattern such as orders-*; default: all groups
   call:
     - list_branches                # with all rows that it uses
-    - {procedure: deposit, when: "params.amount <= 1000"}
+    - procedure: deposit
+      when: "params.amount <= 1000"
+      rows: {accounts: "true"}     # all of them, whatever read says
     - {procedure: close, rows: {accounts: "row.owner == caller.name"}}
     - procedure: book              # its checks see all rows
       writes: {visits: "row.owner == caller.name"}
@@ -104,7 +106,8 @@ func roleApply(a *cli.App) *cobra.Command {
   lookups:                         # rows for conditions, as in: branch != null
     branch: {table: staff, key: [caller.user]}
 
-A request is refused unless one of the caller's roles allows it.`,
+A request is refused unless one of the caller's roles allows it. A role is refused if
+a procedure gets around its conditions, until the call's rule says what is intended.`,
 		Args: cobra.ExactArgs(1),
 	}, cli.Request{
 		What: func(args []string) string { return "applying " + args[0] },
@@ -136,7 +139,7 @@ A request is refused unless one of the caller's roles allows it.`,
 			}
 			fmt.Fprintf(w, "role %s %s\n", r.Role, done)
 			if r.Unchecked != nil {
-				fmt.Fprintf(w, "Not checked against these groups, because the answering node has no copy of them: %s\n", strings.Join(r.Unchecked, ", "))
+				fmt.Fprintf(w, "Not checked against these groups, because they have no schema or don't answer: %s\n", strings.Join(r.Unchecked, ", "))
 			}
 			for _, text := range r.Warnings {
 				fmt.Fprintln(a.Err, "warning:", text)

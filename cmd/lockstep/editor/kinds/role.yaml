@@ -12,7 +12,7 @@ role:
         required: [procedure]
         fields:
           procedure: {type: string, doc: "The name of the procedure."}
-          when: {type: string, doc: "A condition on caller and params."}
+          when: {type: string, doc: "A condition on caller and params. \"true\" says that the role's other conditions are not meant for this procedure."}
           rows: {type: object, additionalProperties: {type: string}, doc: "Conditions by table for every row that the procedure reads or writes. They see caller, params and row."}
           writes: {type: object, additionalProperties: {type: string}, doc: "Like rows, but only for the rows that it changes. Its checks see all rows."}
     read:
@@ -48,8 +48,8 @@ role:
     files:
       doc: "Files that they may use."
       fields:
-        read: {is: names, doc: "Beginnings of the paths that they may read, such as invoices/, or \"*\"."}
-        write: {is: names, doc: "Beginnings of the paths that they may write and read."}
+        read: {is: names, doc: "Folders that they may read, each with a slash at its end, such as invoices/, or \"*\"."}
+        write: {is: names, doc: "Folders that they may write and read."}
         when: {type: string, doc: "A condition on caller and lookups, for all these paths."}
 
 table_rule:

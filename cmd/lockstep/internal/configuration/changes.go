@@ -168,6 +168,11 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 			return err
 		}
 	}
+	if c.was == nil {
+		if err := p.checkStayingRoles(c); err != nil {
+			return err
+		}
+	}
 	p.warnOfRoles(c)
 	// The question about the whole plan is the consent. A loss has passed --drops in the rehearsal.
 	o.AllowDrops = schemaplan.Losses(c.Plan) != nil
@@ -184,10 +189,13 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 func (p *Plan) rehearse(ctx context.Context, c *Change, o client.SchemaOptions) error {
 	o.DryRun = true
 	answer, err := command.Decode[api.SchemaResult](p.cluster.cl.PutSchema(ctx, c.Name, c.is.source, o))
-	if err != nil {
+	if plan := p.despiteReplacedRoles(err); plan != nil {
+		answer = api.SchemaResult{Changed: true, Plan: *plan}
+	} else if err != nil {
 		return c.is.refusal(err)
 	}
-	if c.Plan = &answer.Plan; answer.Held != "" {
+	c.Plan = &answer.Plan
+	if answer.Held != "" {
 		c.Warnings = append(c.Warnings, answer.Held)
 	}
 	c.Plan.Dependants = slices.DeleteFunc(c.Plan.Dependants, func(d api.SchemaDependant) bool { return p.corrects(c.Name, d) })

@@ -66,6 +66,32 @@ func (v overlap) of(was, is *access.Role) *access.Role {
 	return r
 }
 
+// withoutBreaches removes the calls for which a node would refuse the role or one of the schemas. It returns r.
+func (v overlap) withoutBreaches(r *access.Role) *access.Role {
+	for i := v.breachedCall(r); i != access.NoRule; i = v.breachedCall(r) {
+		r.Call = slices.Delete(r.Call, i, i+1)
+		r.Lookups = v.used(r, r.Lookups)
+	}
+	return r
+}
+
+// breachedCall returns the index of a rule under call that has a breach in one of the schemas, or access.NoRule.
+func (v overlap) breachedCall(r *access.Role) int {
+	doc, _ := r.MarshalJSON() // it has only texts
+	parsed, _ := access.Parse(doc)
+	if parsed == nil { // it has no rules
+		return access.NoRule
+	}
+	for _, s := range v.schemas {
+		for _, b := range parsed.Breaches(s) {
+			if b.Rule != access.NoRule {
+				return b.Rule
+			}
+		}
+	}
+	return access.NoRule
+}
+
 // fits reports whether a part of a role is valid, and its lookups mean the same in both versions.
 func (v overlap) fits(part, was, is *access.Role) bool {
 	part.Name, part.Group = was.Name, was.Group

@@ -2,6 +2,8 @@ package configuration
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -122,6 +124,9 @@ func (p *Plan) checkRole(ctx context.Context, c *Change) error {
 		if err := p.checkNames(ctx, c, group, s); err != nil {
 			return err
 		}
+		if err := c.is.problems(r.Refusals(s)); err != nil {
+			return fmt.Errorf("%w (in the group %s)", err, group)
+		}
 		for _, text := range p.roleWarnings(r.AppliedAt(boundNow), s, "this role") {
 			c.warn("in the group " + group + ", " + text)
 		}
@@ -152,6 +157,47 @@ func (p *Plan) warnOfRoles(c *Change) {
 			c.Plan.Warnings = slices.DeleteFunc(c.Plan.Warnings, func(text string) bool { return slices.Contains(warnings, text) })
 		}
 	}
+}
+
+// replacesRole reports whether the folder changes a role of the cluster.
+func (p *Plan) replacesRole(name string) bool {
+	is, was := p.folder[Ref{kindRole, name}], p.cluster.objects[Ref{kindRole, name}]
+	return is != nil && was != nil && !same(is.doc, was.doc)
+}
+
+// despiteReplacedRoles returns the plan of a schema that a group refuses only for roles that the folder replaces,
+// or else nil. The new versions are checked against the schema, and guards close the old ones before it is sent.
+func (p *Plan) despiteReplacedRoles(err error) *api.SchemaPlan {
+	problem, answered := errors.AsType[*client.Problem](err)
+	var refusal struct {
+		Plan api.SchemaPlan `json:"plan"`
+	}
+	if !answered || json.Unmarshal(problem.Raw, &refusal) != nil || len(problem.Errors) > 0 {
+		return nil
+	}
+	stays := func(b api.RoleBreach) bool { return !p.replacesRole(b.Role) }
+	if len(refusal.Plan.Breaches) == 0 || slices.ContainsFunc(refusal.Plan.Breaches, stays) {
+		return nil
+	}
+	refusal.Plan.Breaches = nil
+	return &refusal.Plan
+}
+
+// checkStayingRoles refuses the first schema of a group, which no node can try, if it breaches a role that stays as it is.
+func (p *Plan) checkStayingRoles(c *Change) error {
+	s := p.compiled(c.Name)
+	if s == nil {
+		return nil
+	}
+	for _, stored := range p.cluster.objects.sorted() {
+		if stored.Kind != kindRole || !access.Covers(stored.pattern(), c.Name) || stored.role() == nil || p.replacesRole(stored.Name) {
+			continue
+		}
+		if found := stored.role().NewBreaches(nil, s); len(found) > 0 {
+			return fmt.Errorf("%s: %s", c.File, found[0].Text("the role "+stored.Name))
+		}
+	}
+	return nil
 }
 
 // arrangeRoles orders and guards the roles that exist already. Each follows its last schema at once, so
@@ -195,7 +241,7 @@ func (p *Plan) guardRole(ctx context.Context, c *Change) error {
 			shared.schemas = append(shared.schemas, p.present(other.Name), p.compiled(other.Name))
 		}
 	}
-	common := shared.of(was, c.is.role())
+	common := shared.withoutBreaches(shared.of(was, c.is.role()))
 	if doc, _ := common.MarshalJSON(); same(doc, c.was.doc) { // the role only gains
 		return nil
 	}

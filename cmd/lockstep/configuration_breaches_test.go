@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestApplyChangesASchemaTogetherWithTheRoleThatItNeeds(t *testing.T) {
+	t.Parallel()
+	const (
+		schema = "tables: {notes: {key: [owner], columns: {owner: {type: string}}}}\nprocedures: {hello: {body: return 1}%s}"
+		list   = `, list: {body: "scan notes as all\nreturn all"}`
+		role   = "{role: own, group: '*', read: [{table: notes, when: row.owner == caller.name}], call: [%s]}"
+		leak   = "reaches all rows of notes"
+	)
+	folder := func(procedures, calls string) string {
+		return configFolder(t, t.TempDir(), "groups/bank/schema.yaml", fmt.Sprintf(schema, procedures), "roles/own.yaml", fmt.Sprintf(role, calls))
+	}
+	_, admin := securedNode(t, fmt.Sprintf(schema, ""))
+	wantOutcome(t, admin, 0, "", "apply", folder("", "'*'"), "--yes")
+
+	wantOutcome(t, admin, 1, "the role own "+leak, "apply", folder(list, "'*'"), "--dry-run")
+	wantOutcome(t, admin, 1, "this role "+leak, "apply", folder(list, "hello, list"), "--dry-run")
+	newGroup := configFolder(t, t.TempDir(), "groups/shop/group.yaml", "copies: 1", "groups/shop/schema.yaml", fmt.Sprintf(schema, list))
+	wantOutcome(t, admin, 1, "the role own "+leak, "apply", newGroup, "--dry-run")
+
+	// The new role only gains a rule, but its old form must still make way for the schema.
+	wantOutcome(t, admin, 0, "", "apply", folder(list, "'*', {procedure: list, when: 'true'}"), "--yes")
+	wantOutcome(t, admin, 0, "[]", "query", "bank", "list")
+}

@@ -1,0 +1,154 @@
+package auth
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/schema/tree"
+	"lockstep/router/api"
+	"lockstep/router/callers"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/remote"
+	"lockstep/txlog"
+)
+
+const (
+	// opReviewRole asks a node to review a role against its replica of a group.
+	opReviewRole = "review-role"
+	// reviewWait is how long one node may take for that. It is short, because an admin must be able to
+	// narrow a role while a group is down.
+	reviewWait = 2 * time.Second
+	// maxRoleWarnings limits an answer, because a role can cover thousands of groups.
+	maxRoleWarnings = 100
+)
+
+// proposedRole is a role that is about to be stored.
+type proposedRole struct {
+	Document      []byte `json:"document"`
+	AppliedMillis int64  `json:"applied_ms"` // its names mean what they meant then
+}
+
+// roleReview is what a group's schema means for a role.
+type roleReview struct {
+	NoSchema bool           `json:"no_schema,omitempty"`
+	Errors   []tree.Problem `json:"errors,omitempty"`
+	Breaches []tree.Problem `json:"breaches,omitempty"`
+	Warnings []string       `json:"warnings,omitempty"`
+}
+
+// RoleSubject returns the service with which nodes review roles for each other.
+func (au *Authority) RoleSubject() subject.Subject {
+	return subject.Subject{Name: "roles", Questions: subject.Questions{opReviewRole: au.answerReview}}
+}
+
+func (au *Authority) answerReview(_ context.Context, q remote.Question) (any, error) {
+	var role proposedRole
+	if err := json.Unmarshal([]byte(q.Document), &role); err != nil {
+		return nil, fmt.Errorf("read the role of a question: %w", err)
+	}
+	review, done := au.reviewLocally(q.Group, role)
+	if !done {
+		return nil, &api.Problem{Code: "starting", Detail: "this node has no current copy of the group"}
+	}
+	return review, nil
+}
+
+// reviewInGroups refuses a role that is invalid or has a breach in a group that it covers. It adds
+// the warnings and the groups that nobody could check to the result.
+func (au *Authority) reviewInGroups(ctx context.Context, r *access.Role, role proposedRole, result *api.RoleResult) error {
+	everywhere := r.Refusals(nil)
+	if err := refuseBreaches("the role", everywhere, result); err != nil {
+		return err
+	}
+	silent := map[txlog.NodeID]bool{}
+	for _, g := range au.Catalog.Current().Groups {
+		if !access.Covers(r.Group, g.Name) || callers.IsReserved(g.Labels) {
+			continue
+		}
+		review, done := au.reviewLocally(g.Name, role)
+		if !done {
+			review, done = au.reviewElsewhere(ctx, g.Name, role, silent)
+		}
+		if !done || review.NoSchema {
+			result.Unchecked = append(result.Unchecked, g.Name)
+			continue
+		}
+		what := "in the group " + g.Name + " the role"
+		if review.Errors != nil {
+			return catalog.InvalidDocument(what, review.Errors)
+		}
+		here := slices.DeleteFunc(review.Breaches, func(p tree.Problem) bool {
+			return slices.ContainsFunc(everywhere, func(known tree.Problem) bool { return known.Detail == p.Detail })
+		})
+		if err := refuseBreaches(what, here, result); err != nil {
+			return err
+		}
+		for _, text := range review.Warnings {
+			warn(result, "in the group "+g.Name+", "+text)
+		}
+	}
+	return nil
+}
+
+// refuseBreaches refuses a new or changed role. One that is stored as it is stays, so that a deployment
+// can be repeated after an upgrade. The status names its breaches too.
+func refuseBreaches(what string, breaches []tree.Problem, result *api.RoleResult) error {
+	if len(breaches) > 0 && result.Changed {
+		return catalog.InvalidDocument(what, breaches)
+	}
+	for _, p := range breaches {
+		warn(result, what+" is stored already, but would be refused now: "+p.String())
+	}
+	return nil
+}
+
+func warn(result *api.RoleResult, text string) {
+	if len(result.Warnings) < maxRoleWarnings {
+		result.Warnings = append(result.Warnings, text)
+	}
+}
+
+// reviewLocally is not done if this node lacks a current replica of the group.
+func (au *Authority) reviewLocally(group string, role proposedRole) (review roleReview, done bool) {
+	c := au.Replicas.Get(group)
+	if c == nil || !c.CaughtUp() {
+		return review, false
+	}
+	s := c.State.Compiled()
+	if s == nil {
+		return roleReview{NoSchema: true}, true
+	}
+	review.Errors = c.CheckRole(role.Document, role.AppliedMillis)
+	if r, _ := access.Parse(role.Document); r != nil && review.Errors == nil {
+		review.Breaches = r.Refusals(s)
+		review.Warnings = r.Warnings(s, au.Catalog.ClusterFormat() >= engine.FormatUpkeep, "this role")
+	}
+	return review, true
+}
+
+// reviewElsewhere asks the nodes with the group's replicas. silent collects those that don't answer, so
+// that each is waited for only once. A node of an earlier release refuses the question.
+func (au *Authority) reviewElsewhere(ctx context.Context, group string, role proposedRole, silent map[txlog.NodeID]bool) (review roleReview, done bool) {
+	document, _ := json.Marshal(role) // it has only bytes and a number
+	for _, node := range au.Remote.Servers(au.Catalog.Current(), group) {
+		if silent[node] {
+			continue
+		}
+		asking, cancel := context.WithTimeout(ctx, reviewWait)
+		err := au.Remote.AskNode(asking, node, remote.Question{Op: opReviewRole, Group: group, Document: string(document)}, &review)
+		cancel()
+		if err == nil {
+			return review, true
+		}
+		_, answered := errors.AsType[*api.Problem](err)
+		silent[node] = !answered
+	}
+	return roleReview{}, false
+}
