@@ -181,7 +181,7 @@ func TestEachLineContinuesItsOwnTrace(t *testing.T) {
 	send(t, clientOf(t, ln), "POST", batchPath, body, "Content-Type", ndjson)
 	var got []string
 	for _, s := range spans.GetSpans() {
-		if s.Name == "POST transactions" || s.Name == "GET rows" {
+		if s.Name == "POST /v1/groups/{group}/transactions" || strings.HasPrefix(s.Name, "GET /v1/groups/{group}/tables/") {
 			got = append(got, s.SpanContext.TraceID().String())
 		}
 	}

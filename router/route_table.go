@@ -31,10 +31,11 @@ type servedRoute struct {
 // branch has the patterns that begin with the same segments. It never has both words and a
 // parameter, so a path has at most one way through the table.
 type branch struct {
-	route *servedRoute // of the pattern that ends here
-	words map[string]*branch
-	param string  // as in the pattern, if the next segment is a parameter
-	next  *branch // after that parameter
+	route   *servedRoute // of the pattern that ends here
+	pattern string
+	words   map[string]*branch
+	param   string  // as in the pattern, if the next segment is a parameter
+	next    *branch // after that parameter
 }
 
 func newRouteTable(routes []Route) (*routeTable, error) {
@@ -100,7 +101,7 @@ func (b *branch) add(pattern string, r *servedRoute) error {
 	if b.route != nil {
 		return fmt.Errorf("the route %q has the same path", b.route.Name)
 	}
-	b.route = r
+	b.route, b.pattern = r, pattern
 	return nil
 }
 
@@ -139,9 +140,10 @@ func (t *routeTable) named(name string) *servedRoute {
 
 // match is where a path leads.
 type match struct {
-	route *servedRoute
-	group string
-	args  [2]string
+	route   *servedRoute
+	pattern string // the route's Path, or one of Also
+	group   string
+	args    [2]string
 }
 
 // find resolves a raw path. It splits before it unescapes, so an id may contain a slash.
@@ -183,7 +185,7 @@ func (b *branch) walk(path string) (m match) {
 		}
 		b, rest, more = b.next, after, follows
 	}
-	m.route = b.route
+	m.route, m.pattern = b.route, b.pattern
 	return m
 }
 

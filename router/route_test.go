@@ -100,7 +100,7 @@ func checksOf(s *Server, verb, path string) (words []string) {
 	}
 	add("audited", audits(true) && !audits(false))
 	add("always-audited", audits(false))
-	(&Server{cfg: Config{Tracer: noop.Tracer{}}}).trace(rq)
+	(&Server{cfg: Config{Tracer: noop.Tracer{}}, routes: s.routes}).trace(rq)
 	add("untraced", rq.traced == nil)
 	add("compressed", rq.has(Compress))
 	add("fresh", rq.has(Fresh))

@@ -2,6 +2,8 @@ package router
 
 import (
 	"context"
+	"net/url"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -32,13 +34,48 @@ func (s *Server) trace(rq *Request) {
 	h := &rq.HTTP.Request.Header
 	t := &traced{tracer: s.cfg.Tracer, start: rq.Start}
 	parent := propagation.TraceContext{}.Extract(context.Background(), carrier{h})
-	method, name := string(h.Method()), rq.route.Name
-	t.ctx, t.span = t.tracer.Start(parent, method+" "+name, trace.WithTimestamp(rq.Start), trace.WithSpanKind(trace.SpanKindServer),
-		trace.WithAttributes(attribute.String("http.request.method", method), attribute.String("http.route", name), attribute.Bool("lockstep.forwarded", rq.Forwarded)))
+	pattern := s.routes.find(string(rq.HTTP.URI().PathOriginal())).pattern
+	method, name := spanNames(string(h.Method()), pattern)
+	scheme := "http"
+	if s.cfg.TLS != nil {
+		scheme = "https"
+	}
+	t.ctx, t.span = t.tracer.Start(parent, name, trace.WithTimestamp(rq.Start), trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(
+		attribute.String("http.request.method", method),
+		attribute.String("http.route", pattern),
+		attribute.String("url.scheme", scheme),
+		attribute.String("url.path", redactedPath(pattern, rq.Group)),
+		attribute.String("lockstep.route", rq.route.Name),
+		attribute.Bool("lockstep.forwarded", rq.Forwarded),
+	))
 	if rq.Group != "" {
 		t.span.SetAttributes(attribute.String("lockstep.group", rq.Group))
 	}
 	rq.traced = t
+}
+
+// spanNames returns the method and the span's name by OpenTelemetry's conventions for HTTP.
+// They keep a client from inventing any number of names.
+func spanNames(verb, pattern string) (method, name string) {
+	switch verb {
+	case "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE":
+		return verb, verb + " " + pattern
+	}
+	return "_OTHER", "HTTP " + pattern
+}
+
+// redactedPath shows no parameter but the group. Keys, ids and names of files are users' data, and
+// no erasure reaches a collector of traces.
+func redactedPath(pattern, group string) string {
+	segments := strings.Split(pattern, "/")
+	for i, segment := range segments {
+		if segment == groupParam {
+			segments[i] = url.PathEscape(group)
+		} else if isParam(segment) {
+			segments[i] = "REDACTED"
+		}
+	}
+	return strings.Join(segments, "/")
 }
 
 // refused adds a refusal to the span.

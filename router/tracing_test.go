@@ -49,12 +49,39 @@ func TestARequestIsTraced(t *testing.T) {
 		parents[s.SpanContext.SpanID().String()] = s.Parent.SpanID().String()
 		names = append(names, s.Name)
 	}
-	if got := strings.Join(names, ", "); got != "type, queue, log, execute, answer, POST transactions, POST transactions" {
+	const request = "POST /v1/groups/{group}/transactions"
+	if got := strings.Join(names, ", "); got != "type, queue, log, execute, answer, "+request+", "+request {
 		t.Errorf("the spans are %s", got)
 	}
 	all := spans.GetSpans()
 	outer, inner := all[6].SpanContext.SpanID().String(), all[5].SpanContext.SpanID().String()
 	if parents[outer] != "b7ad6b7169203331" || parents[inner] != outer || parents[all[0].SpanContext.SpanID().String()] != inner {
 		t.Errorf("span nesting: %v", parents)
+	}
+}
+
+// The attributes are those of "Semantic conventions for HTTP spans". No key of a row leaves the node.
+func TestASpanFollowsTheConventionsForHTTP(t *testing.T) {
+	spans := tracetest.NewInMemoryExporter()
+	provider := sdk.NewTracerProvider(sdk.WithSyncer(spans))
+	defer func() { _ = provider.Shutdown(context.Background()) }()
+	traced := func(c *Config) { c.Tracer = provider.Tracer("test") }
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, traced)
+	send(t, clientOf(t, ln), "GET", "/v1/groups/bank/tables/accounts/rows?key=alice", "")
+	wait.Until(t, "the span has ended", func() (string, bool) { return "", len(spans.GetSpans()) > 0 })
+
+	got := map[string]string{}
+	for _, a := range spans.GetSpans()[0].Attributes {
+		got[string(a.Key)] = a.Value.AsString()
+	}
+	for name, want := range map[string]string{
+		"http.request.method": "GET",
+		"http.route":          "/v1/groups/{group}/tables/{table}/rows",
+		"url.scheme":          "http",
+		"url.path":            "/v1/groups/bank/tables/REDACTED/rows",
+	} {
+		if got[name] != want {
+			t.Errorf("%s is %q, want %q", name, got[name], want)
+		}
 	}
 }
