@@ -75,6 +75,9 @@ func (v *viewer) consolePreview() {
 		v.sees("main .done", "The policy is valid")
 		v.equals(texts("section tr:first-child td:last-child"), rule+" → true")
 	}
+	v.open("#/policies")
+	v.press("dialog button.main") // discards the draft
+	v.sees("h1", "Policies")
 }
 
 // consoleReversal hands the primary to a node that a policy doesn't prefer.

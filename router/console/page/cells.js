@@ -119,11 +119,35 @@ const readers = {
  */
 export const readValue = (type, text, reading) => readers[type](type === "string" ? text : text.trim(), reading);
 
-/** readTyped is readValue for what a person has typed. Unlike a file, that has no other cells which show what a comma means. @param {string} type @param {string} text */
-export function readTyped(type, text) {
-  if (numeric({ type }) && text.includes(",")) fail("a comma can be read in two ways; write " + (type.endsWith("int") ? "only digits" : "1234.5"));
-  return readValue(type, text);
+const oneGroupOfThousands = /^[-−+(]?[1-9]\d{0,2}\.\d{3}[-)]?$/;
+
+/**
+ * twoReadings says why a typed number is ambiguous, if it is. Unlike a file, a form has no other cells which show what a mark means.
+ * @param {{type: string, scale?: number}} column @param {string} text @returns {string|null}
+ */
+export function twoReadings(column, text) {
+  if (!numeric(column)) return null;
+  if (text.includes(",")) return "a comma can be read in two ways; write " + (fractional(column) ? "1234.5" : "only digits");
+  const written = text.trim();
+  if (!oneGroupOfThousands.test(written)) return null;
+  // The page itself shows 1.500 with a scale of 3, and 1.234 wherever that fits.
+  const fitsThreePlaces = fractional(column) && (column.scale ?? 3) >= 3;
+  const isShownSo = column.scale === 3 || fitsThreePlaces && !/0\D?$/.test(written);
+  if (isShownSo) return null;
+  const asFraction = written.replace(/\.?0+(\D?)$/, "$1");
+  const fractionFits = fractional(column) || !asFraction.includes(".");
+  return `${written} can be read in two ways; write ${written.replace(".", "")}` + (fractionFits && asFraction !== written ? " or " + asFraction : "");
 }
 
-/** isFormula reports whether an export protects the text from spreadsheets with a '. @type {(text: string) => boolean} */
+/** readTyped is readValue for what a person has typed. @param {{type: string, scale?: number}} column @param {string} text */
+export function readTyped(column, text) {
+  const doubt = twoReadings(column, text);
+  if (doubt) fail(doubt);
+  return readValue(column.type, text);
+}
+
+/** isFormula reports whether a spreadsheet may evaluate the text, once its apostrophes are gone. @type {(text: string) => boolean} */
 export const isFormula = text => /^'*([\t\r]|[ \t\r\n\f]*[-=+@])/.test(text);
+
+/** needsGuard reports whether an export puts a ' in front. A sign with digits, as in a phone number, runs nothing. @type {(text: string) => boolean} */
+export const needsGuard = text => isFormula(text) && !/^ *[-+][\d ]*$/.test(text);

@@ -75,6 +75,12 @@ export function addRows(table) {
           h("small", null, `${plural(read.rows.length, "row")} can be read. The group rejects those that break its rules.`))));
   }
 
+  // Choices belong to one file. The next one would be misread with them, and nothing would show that.
+  let hadFile = false;
+  file.addEventListener("change", () => {
+    if (hadFile) for (const choice of [encoding, mark, order, existing]) choice.selectedIndex = 0;
+    hadFile = true;
+  });
   form.addEventListener("change", e => e.target === file || e.target === encoding ? load() : parsed && review());
   return page;
 }

@@ -70,6 +70,25 @@ export function ask(title, go, words, run) {
   (start || close).focus();
 }
 
+/**
+ * keepsEdit returns a page's function objects, which asks before an edit is lost. Without an address, the browser asks.
+ * @param {string} what @param {() => boolean} isUnsaved @returns {(address?: string) => boolean}
+ */
+export function keepsEdit(what, isUnsaved) {
+  let discarded = false;
+  return address => {
+    if (discarded || !isUnsaved()) return false;
+    if (address) {
+      ask("Discard your changes?", "Discard", [h("p", null, `Your changes to ${what} are not applied.`)], async () => {
+        discarded = true;
+        dialog.close();
+        location.href = address;
+      });
+    }
+    return true;
+  };
+}
+
 dialog.addEventListener("close", () => { // this event is delayed, so another dialog may be open
   if (!dialog.open) work++;
 });

@@ -27,8 +27,9 @@ function unquoted(text) {
   }
 }
 
-function compare({ name, type }, op, text) {
-  const value = readTyped(type, text), is = (op, value) => ({ column: name, op, value });
+function compare(column, op, text) {
+  const { name, type } = column;
+  const value = readTyped(column, text), is = (op, value) => ({ column: name, op, value });
   if (type !== "timestamp" || text.includes(":")) return [is(op, value)];
   if (op === "!=") throw new Unreadable("!= needs a time as well as a day");
   const next = new Date(Date.parse(value) + dayMs).toISOString(); // a day stands for all of its times

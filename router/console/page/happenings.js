@@ -55,6 +55,15 @@ export function assignment(group, a) {
   event(`task/${group}/${a.task}/${a.epoch}/${a.holder}`, a.since, kind, what, [a.reason !== "normal" && a.reason, a.why].filter(Boolean).join(": "), group, a.holder);
 }
 
+/** noteMove records that a copy began to move, and how that ended. @param {object} m */
+export function noteMove(m) {
+  if (!m.began) return;
+  const key = `move/${m.group}/${m.from}/${m.began}`, copy = `The copy of ${m.group}`, way = `from ${m.from} to ${m.to}`;
+  event(key, m.began, "idle", `${copy} began to move ${way}`, m.reason, m.group, m.to);
+  if (m.status === "done") event(key + "/end", m.ended, "good", `${copy} moved ${way}`, "", m.group, m.to);
+  if (m.status === "cancelled") event(key + "/end", m.ended, "warn", `${copy} did not move ${way}`, m.detail, m.group, m.to);
+}
+
 // changes drops events that repeat a node's state. Several groups record the same change, and a
 // restarted node reports all others as available since its own start.
 function changes(oldestFirst) {

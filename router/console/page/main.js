@@ -1,7 +1,7 @@
 // Selects the page, polls the status every second, and redraws the page with it.
 
 import { call, signOut, token, wantsToken } from "./api.js";
-import { askCaller, lacks, signedIn } from "./caller.js";
+import { askCaller, lacks, ownGroups, signedIn } from "./caller.js";
 import { h, fill, clock } from "./dom.js";
 import { offer } from "./dialog.js";
 import "./actions.js";
@@ -9,6 +9,8 @@ import * as recent from "./recent.js";
 import { overview } from "./overview.js";
 import { group } from "./group.js";
 import { nodes } from "./nodes.js";
+import { askMoves } from "./moves.js";
+import { noteMove } from "./happenings.js";
 import { sites } from "./sites.js";
 import { mirrors } from "./mirrors.js";
 import { tasks } from "./tasks.js";
@@ -21,7 +23,7 @@ import { http } from "./interface.js";
 const second = 1000;
 const main = document.getElementById("main");
 const state = { status: null, sites: null, heard: null, problem: null };
-let shown = null; // the page: {title, draw(status), objects(), leave()}; objects is true if leaving would lose an edit
+let shown = null; // the page: {title, draw(status), objects(address), leave()}; objects is true if leaving would lose an edit
 let pulses = 0;
 
 const places = { "": overview, groups: group, nodes, tasks, policies, sites, mirrors, backups, access, audit, http };
@@ -57,7 +59,7 @@ function draw() {
   fill(document.getElementById("nav"), Object.entries(listed).map(([to, name]) => link(to, name)));
   fill(document.getElementById("who"), state.status && !state.problem && h("span", { class: "node" }, "answered by ", state.status.node), signedIn(about),
     (token() || wantsToken()) && h("button", { class: "small", "data-do": "sign" }, token() ? "Sign out" : "Sign in"));
-  fill(document.getElementById("lost"), state.problem && lost());
+  fill(document.getElementById("lost"), state.problem && [lost(), state.problem.code === "forbidden" && ownGroups()]);
   main.dataset.lacks = lacks(about).join(" ");
   main.hidden = !state.status && needsToken() && !["access", "audit", "http", "groups"].includes(place); // these work without the status
   if (state.status) shown.draw?.(state.problem ? outdated(state.status) : { ...state.status, sites: state.sites });
@@ -71,7 +73,7 @@ const needsToken = () => ["unauthenticated", "forbidden"].includes(state.problem
 function outdated(status) {
   const unknown = it => ({ ...it, status: "unknown" });
   return {
-    ...status, outdated: true, troubles: [], in_doubt: [], mirrors: [], latency: undefined,
+    ...status, outdated: true, troubles: [], in_doubt: [], mirrors: [], moves: [], latency: undefined,
     nodes: status.nodes.map(({ name }) => ({ name, status: name === status.node && state.problem.code === "unreachable" ? "unreachable" : "unknown" })),
     groups: status.groups.map(g => ({ ...unknown(g), tolerates: undefined, partitions: g.partitions.map(unknown) })),
     catalog: status.catalog && unknown(status.catalog),
@@ -104,6 +106,8 @@ async function pulse() {
     state.problem = starting(state.status) ? { code: "starting", detail: "This node has not heard from the other nodes yet." } : null;
     recent.note(state.status);
     if (!document.hidden && pulses % 2 === 0) askSites();
+    state.status.moves?.forEach(noteMove);
+    if (!document.hidden && pulses % 5 === 0) askMoves();
   } catch (refused) {
     if (!refused.problem) throw refused;
     state.problem = refused.problem;
@@ -122,7 +126,7 @@ document.querySelector(".skip").addEventListener("click", e => {
 });
 addEventListener("beforeunload", e => shown.objects?.() && e.preventDefault());
 addEventListener("hashchange", e => {
-  if (shown.objects?.()) return history.pushState(null, "", e.oldURL);
+  if (shown.objects?.(e.newURL)) return history.pushState(null, "", e.oldURL);
   go();
   scrollTo(0, 0);
   main.querySelector("h1")?.focus(); // screen readers announce the new page

@@ -3,8 +3,10 @@
 import { call } from "./api.js";
 import { h, binarySize, clock, is, number, refusal, to } from "./dom.js";
 import { act, ask, offer } from "./dialog.js";
+import { noteMove } from "./happenings.js";
 import { commands } from "./overview.js";
 import { moment, roster, titled } from "./parts.js";
+import { get } from "./refresh.js";
 
 const recentShown = 10;
 
@@ -33,9 +35,22 @@ export function moves({ answer, problem }) {
   const pause = answer.paused ? act("resumeMoves", "Resume moves …") : automatic && act("pauseMoves", "Pause moves …");
   return titled("Moves", pause,
     answer.paused && h("p", { class: "warning" }, "Automatic moves are paused."),
-    answer.moves.length > 0 ? roster(["Group", "From", "To", "Move", "Reason"], answer.moves.map(pending)) : h("p", { class: "card empty" }, idle(automatic)),
+    answer.moves.length > 0 ? underWay(answer.moves) : h("p", { class: "card empty" }, idle(automatic)),
     [answer.note, ...answer.warnings ?? []].map(text => text && h("p", { class: "quiet" }, text)),
     answer.recent.length > 0 && roster(["Group", "From", "To", "Ended", "Reason"], answer.recent.slice(0, recentShown).map(ended)));
+}
+
+/** underWay lists the moves that run or wait. @param {any[]} list */
+export const underWay = list => roster(["Group", "From", "To", "Move", "Reason"], list.map(pending));
+
+/** askMoves records the moves that have ended, because a quick one is in no status. */
+export async function askMoves() {
+  try {
+    const { recent } = await get("/v1/moves");
+    recent.forEach(noteMove);
+  } catch (refused) {
+    if (!refused.problem) throw refused;
+  }
 }
 
 /** @param {boolean} automatic */

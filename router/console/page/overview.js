@@ -5,6 +5,7 @@ import { rate, rates, latencies, past, opened, mostHistories } from "./recent.js
 import { happened } from "./happenings.js";
 import { charts, events } from "./charts.js";
 import { clusterMap, behind, delay } from "./map.js";
+import { underWay } from "./moves.js";
 
 const severities = { critical: "bad", warning: "warn", notice: "idle" };
 const openTroubles = 3, mostTroubles = 100; // the map must stay in sight
@@ -14,7 +15,8 @@ const witnesses = 2; // groups whose history gives a large cluster the past even
 export function overview(page) {
   const head = h("div", { class: "head" }, h("h1", { tabindex: -1 }, "Loading …")), live = h("div"), wrong = h("div"), doubts = h("div"), log = h("div"), map = clusterMap();
   const plots = charts([{ title: "Transactions per second", least: 10 }, { title: "Latency", unit: " ms", least: 5, empty: "nothing measured yet; only the cluster's operators see this" }]);
-  page.append(h("div", { class: "summary" }, head, live), wrong, map.element, plots.element, doubts, log);
+  const moving = h("div", { id: "moves" });
+  page.append(h("div", { class: "summary" }, head, live), wrong, moving, map.element, plots.element, doubts, log);
   return {
     title: "Overview",
     leave: plots.leave,
@@ -24,6 +26,7 @@ export function overview(page) {
         !status.outdated && h("span", { class: "quiet" }, counted(status)));
       fill(live, !status.outdated && traffic(status, now));
       fill(wrong, troubles.length > 0 && troubleList(troubles, status));
+      fill(moving, status.moves?.length > 0 && [h("h2", null, "Moves"), underWay(status.moves)]);
       map.draw(status);
       plots.draw((minutes, times) => lines(status, now, minutes, times));
       fill(doubts, inDoubt(status.in_doubt ?? []));

@@ -1,9 +1,9 @@
 // The list of policies, their editor, and a preview of the nodes that they choose.
 
-import { call, path } from "./api.js";
+import { call, failure, path } from "./api.js";
 import { write } from "./exact.js";
 import { h, fill, busy, field, is, number } from "./dom.js";
-import { act } from "./dialog.js";
+import { act, keepsEdit } from "./dialog.js";
 import { link, listing } from "./parts.js";
 
 const example = name => `policy: ${name}
@@ -46,7 +46,18 @@ function editor(page, name, state) {
   const remove = act("delete", "Delete …", "", { policy: name }, null);
   const form = h("form", { class: "stack" }, h("div", { class: "field" }, h("label", { for: "policy" }, "Document", h("small", null, "YAML")), text), h("div", { class: "buttons" }, apply, check, remove), place);
   let version = null, stored, loaded; // stored has the text and the task that the page found
-  const put = dry => call("PUT", path("policies", name) + (dry ? "?dry_run=true" : ""), { body: text.value, type: "application/yaml", headers: !dry && version ? { "If-Match": `"${version}"` } : {} });
+  let saved = ""; // the text that leaving doesn't lose
+  async function put(dry) {
+    // Applying never overwrites a policy that the page hasn't shown.
+    const unchanged = version ? { "If-Match": `"${version}"` } : { "If-None-Match": "*" };
+    const request = { body: text.value, type: "application/yaml", headers: dry ? {} : unchanged };
+    try {
+      return await call("PUT", path("policies", name) + (dry ? "?dry_run=true" : ""), request);
+    } catch (refused) {
+      if (refused.problem?.code !== "changed") throw refused;
+      throw failure("The policy has changed", "changed", `Somebody ${version ? "changed" : "created"} it meanwhile. Copy your text, and reload the page.`);
+    }
+  }
   const said = (words, warnings) => [h("p", { class: "done" }, words), (warnings ?? []).map(w => h("p", { class: "warning" }, w))].flat();
   const why = explainer(state, async () => {
     await loaded;
@@ -65,8 +76,9 @@ function editor(page, name, state) {
   form.addEventListener("submit", e => {
     e.preventDefault();
     busy(apply, place, async () => {
+      const sent = text.value;
       const r = await put(false);
-      [version, stored] = [r.version, null];
+      [version, stored, saved] = [r.version, null, sent];
       remove.hidden = false;
       return said(r.changed ? "The policy is applied." : "The policy was already applied.", r.warnings);
     }).then(() => { mark(text, place); why.ask(); });
@@ -78,10 +90,11 @@ function editor(page, name, state) {
     version = found?.version ?? null;
     remove.hidden = version === null;
     text.value = version === null ? example(name) : await call("GET", path("policies", name), { accept: "application/yaml" });
+    saved = text.value;
     stored = found && { text: text.value, task: found.task };
     return version === null && h("p", { class: "quiet" }, "This policy doesn't exist yet. Here is an example to begin with.");
   });
-  return { title: "Policy " + name, draw: why.draw };
+  return { title: "Policy " + name, draw: why.draw, objects: keepsEdit("the policy " + name, () => text.value !== saved) };
 }
 
 // mark flags an invalid document and selects the first line with an error.
@@ -102,9 +115,15 @@ function explainer(state, tried) {
   const down = new Set(), place = h("div", { class: "stack" }), nodes = h("div", { class: "buttons", role: "group", "aria-label": "What if these nodes were down" });
   const group = h("select", { id: "for-group" }), task = h("input", { id: "for-task", value: "primary", autocomplete: "off", list: "tasks" }), known = h("datalist", { id: "tasks" }), go = h("button", null, "Explain");
   let draftTask; // the preview follows the draft's task, unless that is a pattern
-  const clear = () => busy(null, place, () => h("p", { class: "quiet" }, "The input has changed. Press Explain to update the preview."));
+  let explainAgain = null; // repeats the question of the preview that is shown
+  let placed; // what the last status said about holders and nodes
+  const clear = () => {
+    explainAgain = null;
+    busy(null, place, () => h("p", { class: "quiet" }, "The input has changed. Press Explain to update the preview."));
+  };
   task.addEventListener("input", clear);
   const ask = () => busy(go, place, async () => {
+    explainAgain = null;
     const policy = await tried();
     if (!group.value) return h("p", { class: "quiet" }, "A preview needs a group.");
     if (policy && policy.task !== draftTask) {
@@ -113,8 +132,8 @@ function explainer(state, tried) {
     }
     const body = { group: group.value, task: task.value, nodes: Object.fromEntries([...down].map(n => [n, { status: "unavailable" }])) };
     if (policy && !policy.applied) body.policy = policy;
-    const e = await call("POST", "/v1/placements/explain", { body });
-    return [policy && e.policy !== policy.policy && h("p", { class: "warning" }, `This policy doesn't decide the task ${body.task} of ${body.group}; ${e.policy} does.`), explanation(e)];
+    explainAgain = () => preview(body, policy);
+    return explainAgain();
   });
   const form = h("form", { class: "row" }, h("div", { class: "field" }, h("label", { for: "for-group" }, "Group"), group), h("div", { class: "field" }, h("label", { for: "for-task" }, "Task"), task, known), go);
   form.addEventListener("submit", e => { e.preventDefault(); ask(); });
@@ -132,8 +151,26 @@ function explainer(state, tried) {
     fill(known, [...new Set(status.groups.flatMap(g => g.tasks ?? []).map(t => t.task))].map(t => h("option", { value: t })));
     fill(nodes, h("span", null, "What if these were down:"), status.nodes.map(n => h("button", { class: "small", "data-name": n.name, "aria-pressed": String(down.has(n.name)) }, n.name)));
     if (first && group.options.length) ask();
+    const before = placed;
+    placed = placement(status, group.value);
+    if (placed !== before && explainAgain) busy(null, place, explainAgain);
   };
   return { element: h("section", null, h("h2", null, "Placement preview"), h("div", { class: "card stack" }, form, nodes, place)), draw, ask, clear };
+}
+
+async function preview(question, policy) {
+  const e = await call("POST", "/v1/placements/explain", { body: question });
+  const isOverruled = policy && e.policy !== policy.policy;
+  return [
+    isOverruled && h("p", { class: "warning" }, `This policy doesn't decide the task ${question.task} of ${question.group}; ${e.policy} does.`),
+    explanation(e),
+  ];
+}
+
+// placement changes when a preview of the group becomes outdated, as after the handover that a new policy causes.
+function placement({ groups, nodes }, name) {
+  const g = groups.find(g => g.name === name);
+  return write([g?.primary ?? null, (g?.tasks ?? []).map(t => [t.task, t.holder ?? null]), nodes.map(n => n.status)]);
 }
 
 // The node writes scores and times with all their digits.

@@ -2,7 +2,7 @@
 
 import { call, failure, path } from "./api.js";
 import { h, fill, busy, field, plural, query, to } from "./dom.js";
-import { act, ask, offer } from "./dialog.js";
+import { act, ask, keepsEdit, offer } from "./dialog.js";
 import { mark } from "./policies.js";
 import { get } from "./refresh.js";
 import { link, listing, titled } from "./parts.js";
@@ -78,14 +78,15 @@ export function roleEditor(page, name, state) {
     link(["access", "rights"], { role: name }, "What may it do?"));
   const renamed = h("label", { class: "check", hidden: true }, rebind, "Let its names cover what has taken the name of something renamed");
   const form = h("form", { class: "stack", hidden: true }, field("role", "Document", "YAML", text), renamed, h("div", { class: "buttons" }, apply, check, stored));
-  let tag;
+  let tag, saved = ""; // saved is the text that leaving doesn't lose
   const put = (button, dry) => busy(button, place, async () => {
+    const sent = text.value;
     const headers = tag ? { "If-Match": tag } : { "If-None-Match": "*" };
     const r = await call("PUT", path("roles", name) + query({ dry_run: dry, rebind: rebind.checked }),
-      { body: text.value, type: "application/yaml", headers }).catch(refused => {
+      { body: sent, type: "application/yaml", headers }).catch(refused => {
       throw refused.problem?.code === "changed" ? failure("The role has changed", "changed", "Somebody changed it meanwhile. Copy your text, and reload the page.") : refused;
     });
-    if (!dry) [tag, stored.hidden] = [`"${r.version}"`, false];
+    if (!dry) [tag, saved, stored.hidden] = [`"${r.version}"`, sent, false];
     return [h("p", { class: "done" },
       !r.changed ? "The role is valid and already applied." : dry ? "The role is valid, but not applied yet." : "The role is applied." + pending(r)),
       ...(r.warnings ?? []).map(text => h("p", { class: "warning" }, text)),
@@ -103,10 +104,11 @@ export function roleEditor(page, name, state) {
     const list = await get("/v1/roles"), there = list.roles.some(r => r.role === name);
     if (list.builtin.includes(name)) return h("p", null, `${name} is built in, and can't be changed. It ${builtIn(name)}.`);
     ({ tag, text: text.value } = there ? await call("GET", path("roles", name), { accept: "application/yaml", raw: true }) : { text: example(name, state.status?.groups[0]?.name ?? "*") });
+    saved = text.value;
     [form.hidden, stored.hidden, renamed.hidden] = [false, !there, !Object.hasOwn(list.broken ?? {}, name)];
     return h("p", { class: "quiet" }, there ? "A change applies at once to all who have the role." : "This role doesn't exist yet. Here is an example to begin with.");
   });
-  return { title: "Role " + name };
+  return { title: "Role " + name, objects: keepsEdit("the role " + name, () => text.value !== saved) };
 }
 
 async function deleteRole({ name }) {

@@ -21,8 +21,8 @@ const conflicts = problem => problem.code === "conflict" && problem.step === "st
 const withoutStep = problem => ({ ...problem, step: undefined });
 
 // edited reads what the user has typed over a value.
-function edited(type, text, old) {
-  if (type !== "string" || !old?.includes("\r")) return readTyped(type, text);
+function edited(column, text, old) {
+  if (column.type !== "string" || !old?.includes("\r")) return readTyped(column, text);
   // A textarea turns every line end into \n.
   if (/[\r\n]/.test(old.replaceAll("\r\n", ""))) throw new Unreadable("this form would change the text's line ends; use a transaction");
   return text.replaceAll("\n", "\r\n");
@@ -42,7 +42,7 @@ function entry(column, value, draft) {
   input.addEventListener("input", () => { none.checked = false; });
   none.addEventListener("change", () => { if (none.checked) input.value = ""; });
   return {
-    column, input, state, changed: () => write(state()) !== first, value: () => none.checked ? null : edited(type, input.value, value),
+    column, input, state, changed: () => write(state()) !== first, value: () => none.checked ? null : edited(column, input.value, value),
     element: h("div", { class: "entry" }, field("edit-" + name, name, type, input), column.optional && type !== "json" && h("label", { class: "check" }, none, "null")),
   };
 }

@@ -1,7 +1,7 @@
 // Saves the rows of a view as CSV or JSON Lines, in the bytes that lockstep export writes.
 
 import { failure } from "./api.js";
-import { isFormula, textual } from "./cells.js";
+import { needsGuard, textual } from "./cells.js";
 import { ask } from "./dialog.js";
 import { h, download, field, number, plural, size } from "./dom.js";
 import { write } from "./exact.js";
@@ -22,10 +22,12 @@ function json(v) {
   return Array.isArray(v) ? `[${v.map(json)}]` : `{${Object.keys(v).sort(byCodePoints).map(name => write(name) + ":" + json(v[name]))}}`;
 }
 
+const isGuarded = (value, type) => textual({ type }) && value !== null && needsGuard(value);
+
 function csvField(value, type) {
   if (value === null) return "";
   const text = typeof value === "string" && type !== "json" ? value : json(value);
-  const safe = textual({ type }) && isFormula(text) ? "'" + text : text;
+  const safe = isGuarded(value, type) ? "'" + text : text;
   return /^$|[\0-\x1f",;|]|^[\p{White_Space}\ufeff]|\p{White_Space}$|^\\\.$/u.test(text) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }
 
@@ -38,11 +40,12 @@ const formats = {
 async function collect(view, format, tell) {
   const { table } = view, body = scanOf(view);
   const columns = [...table.key, ...table.columns.map(c => c.name).filter(c => !table.key.includes(c)).sort()].map(table.column);
-  const file = { parts: [format.head(columns)], rows: 0, bytes: 0 };
+  const file = { parts: [format.head(columns)], rows: 0, bytes: 0, guarded: 0 };
   for (let i = 0; i < mostRequests && file.rows < mostRows && file.bytes < mostBytes; i++) {
     const answer = await query(table.group, body, { limit: Math.min(requestRows, mostRows - file.rows), after: file.next, at_revision: file.revision });
     const part = new Blob(answer.result.map(row => format.line(columns, row)));
     file.parts.push(part);
+    if (format === formats.csv) file.guarded += answer.result.flatMap(row => columns.filter(c => isGuarded(row[c.name], c.type))).length;
     Object.assign(file, { rows: file.rows + answer.result.length, bytes: file.bytes + part.size, next: answer.next, revision: answer.revision });
     if (!tell(`${plural(file.rows, "row")} so far`)) return null;
     if (!file.next) break;
@@ -64,6 +67,7 @@ export function exportView(table, settings) {
     const name = `${table.name}${file.next ? "-incomplete" : ""}.${ending}`, said = `${name} has ${plural(file.rows, "row")} of revision ${number(file.revision)}.`;
     download(name, formats[ending].type, file.parts);
     if (file.next) throw failure("The export stopped at its limit", "too_large", `${said} Narrow the filters, or use ${command}.`);
-    return said;
+    if (!file.guarded) return said;
+    return `${said} ${plural(file.guarded, "text")} got a ' in front, so that a spreadsheet runs no formula. An import removes it, and JSON Lines has none.`;
   });
 }

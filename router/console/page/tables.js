@@ -195,10 +195,17 @@ function summary({ view, result, problem, feed, doubted, pinned, behind }, table
   const state = problem || doubted ? is("warning", "Not current") : pinned ? is("notice", behind ? "The table has changed since" : "Not live")
     : feed === "live" ? is("available", "Live") : is("notice", "Read every few seconds");
   return [
-    h("span", { class: "quiet", id: "count" }, result ? `${plural(result.rows.length, "row")}${result.next ? " so far," : ""} at revision ${number(result.revision)}` : !problem && "Reading …"),
+    h("span", { class: "quiet", id: "count" }, result ? counted(result, view) : !problem && "Reading …"),
     h("span", { class: "buttons" }, narrowed && h("a", { href: addressOf(table, { row }), "data-here": true, id: "clear" }, "Clear the filters"),
       behind && h("button", { class: "small", id: "search-again" }, "Search again"), h("span", { id: "live", role: "status" }, result && state)),
   ];
+}
+
+// counted never lets the rows of one page pass for all.
+function counted({ rows, next, more, revision }, view) {
+  const isOnePage = more || view?.after || view?.before;
+  const part = next ? " so far," : isOnePage ? " on this page," : "";
+  return `${plural(rows.length, "row")}${part} at revision ${number(revision)}`;
 }
 
 function remarks({ view, result, problem, searching }) {

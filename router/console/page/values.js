@@ -1,5 +1,6 @@
 // Shows values, and lets people enter them.
 
+import { twoReadings } from "./cells.js";
 import { verbatim, write } from "./exact.js";
 import { h, field } from "./dom.js";
 
@@ -28,6 +29,7 @@ export function param(name, type) {
   const input = made ? made() : h("textarea", { rows: 4 });
   input.autocomplete = "off";
   input.spellcheck = false;
+  input.addEventListener("input", () => input.setCustomValidity(twoReadings({ type: plain }, input.value) ?? ""));
   const value = () => {
     if (type === "bool") return input.checked;
     if (input.value === "" && (optional || plain !== "string")) return undefined;

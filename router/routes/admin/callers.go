@@ -90,7 +90,8 @@ func (h callerHandlers) setMode(ctx context.Context, rq *router.Request) *api.Pr
 type authMode struct {
 	Enabled   bool                `json:"enabled"`
 	Caller    *api.CallerStatus   `json:"caller,omitempty"`
-	User      string              `json:"user,omitempty"` // of the caller's session
+	User      string              `json:"user,omitempty"`   // of the caller's session
+	Groups    []string            `json:"groups,omitempty"` // the names and patterns that the caller's roles are for
 	Admins    []string            `json:"admins,omitempty"`
 	Pending   []string            `json:"pending,omitempty"`
 	LockedOut []api.LockedOutTask `json:"locked_out,omitempty"`
@@ -103,6 +104,7 @@ func (h callerHandlers) answerMode(rq *router.Request, doc authMode) *api.Proble
 	if rq.Caller != nil {
 		who := api.StatusOf(rq.Caller, h.now())
 		doc.Caller, doc.User = &who, rq.Caller.Session.User.Name
+		doc.Groups = d.GroupsOf(rq.Caller)
 	}
 	if rq.Caller.May(callers.Administer, "") {
 		doc.Admins = d.Admins(h.now())
