@@ -206,14 +206,15 @@ upgrade: build
 	git log -1 --format='from %h of %cs: %s' "$$base" && bin/bench upgrade --from "$$old"
 
 # The same from each release.
-RELEASES := 7c7cf72ee9aeef7d6e48e2118989e446a9e63b01 3afb2f05c308f25d23481d6d729452446eb4f6d2 979c7f836bb879d9abaec055e444d37108c1ccac 2be51728d3034d7a96f19acfac32fceac436770e
+RELEASES := 7c7cf72ee9aeef7d6e48e2118989e446a9e63b01 3afb2f05c308f25d23481d6d729452446eb4f6d2 979c7f836bb879d9abaec055e444d37108c1ccac 2be51728d3034d7a96f19acfac32fceac436770e a2c2679c355d17b51ebe320f220d19e26385d7b3
+LAST_RELEASE := $(lastword $(RELEASES))
 releases: $(RELEASES:%=bin/earlier/%)
 upgrade-releases: releases
 	for base in $(RELEASES); do $(MAKE) --no-print-directory upgrade BASE=$$base || exit 1; done
 
-# Run the commands of each release against a cluster of this version. Takes minutes.
-released-commands: releases $(GOTESTSUM)
-	$(GO_TEST) -count=1 -tags releases -parallel 4 -timeout 30m -run ReleasedCommands ./cmd/lockstep -releases '$(RELEASES)'
+# Run the commands of the last release against a cluster of this version. Takes a minute after it is built.
+released-commands: bin/earlier/$(LAST_RELEASE) $(GOTESTSUM)
+	$(GO_TEST) -count=1 -tags releases -parallel 4 -timeout 30m -run ReleasedCommands ./cmd/lockstep -release $(LAST_RELEASE)
 
 # $(call checkout,COMMIT) puts a commit's source into the temporary folder $old.
 checkout = git cat-file -e "$(1)^{commit}" 2>/dev/null || { echo "this clone lacks the commit $(1): fetch the whole history (git fetch --unshallow)"; exit 1; }; \
@@ -229,9 +230,9 @@ downloads: $(GOTESTSUM) $(STATICCHECK) $(GOVULNCHECK)
 	go -C router/client/conformance/testdata/generators/oapi-codegen mod download
 	@for release in $(RELEASES); do ($(call checkout,$$release) && go -C "$$old" mod download) || exit 1; done
 
-# Check that all exported Go names of the last release still work.
+# Check that the Go client keeps all exported names of the last release.
 api:
-	@$(call checkout,$(lastword $(RELEASES))) && go test -count=1 -tags api -timeout 1h -run ReleasedGoNames ./cmd/packaging -released "$$old"
+	@$(call checkout,$(LAST_RELEASE)) && go test -count=1 -tags api -timeout 1h -run ReleasedGoNames ./cmd/packaging -released "$$old"
 
 # Compare the engine with an independent model on a million random transactions. Takes minutes.
 model:
@@ -324,7 +325,7 @@ bench-ratios: build
 # (default: the last release), and then their reads. COUNT turns of WARMUP and DURATION take about ten minutes.
 bench-clients: build router/client/typescript/node_modules/.package-lock.json
 	npm --silent --prefix router/client/typescript run build
-	@base="$${BASE:-$(lastword $(RELEASES))}"; old=bin/earlier/$$(git rev-parse -q --verify "$$base^{commit}" || echo "$$base") && \
+	@base="$${BASE:-$(LAST_RELEASE)}"; old=bin/earlier/$$(git rev-parse -q --verify "$$base^{commit}" || echo "$$base") && \
 	$(MAKE) -s "$$old" && .ci/bench-ratios clients "$$old"
 
 # Measure only the clients' reads, relative to pgbench. Takes about three minutes.

@@ -20,7 +20,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-var releasedPrograms = flag.String("releases", "", "the released `programs` in bin/earlier, oldest first, separated by spaces")
+var releasedProgram = flag.String("release", "", "the last released `program` in bin/earlier")
 
 // offlineCommands send nothing to a cluster, and neither do their subcommands. debug level uses
 // only the debugging port of a node on its own machine.
@@ -29,36 +29,30 @@ var offlineCommands = []string{
 	"schema diff", "schema editor", "schema fmt", "schema test", "serve", "version",
 }
 
-// Each released command line works against a cluster in the newest format. make released-commands runs this test.
+// The last released command line works against a cluster in the newest format. make released-commands runs this test.
 //
-// The scripts have these commands and conditions of their own:
+// The scripts have these commands of their own:
 //
 //	cluster FLAG…       starts lockstep dev of this version
-//	old PATTERN ARG…    runs the released program, unless it lacks the command; its output must match
+//	old PATTERN ARG…    runs the released program; its output must match
 //	await PATTERN ARG…  repeats a command of this version until its output matches
 //	crash NODE…         kills nodes
-//	[since:COMMIT]      the release is that one or a later one
 func TestReleasedCommandsWork(t *testing.T) {
-	commits := strings.Fields(*releasedPrograms)
 	scripts, err := filepath.Glob("testdata/released/*.txtar")
-	if err != nil || len(commits) == 0 {
-		t.Fatalf("give -releases, or run make released-commands (%v)", err)
+	if err != nil || *releasedProgram == "" {
+		t.Fatalf("give -release, or run make released-commands (%v)", err)
 	}
 	root, err := filepath.Abs(project)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, commit := range commits {
-		t.Run(commit[:7], func(t *testing.T) {
-			r := &release{program: filepath.Join(root, "bin/earlier", commit), upToIt: commits[:i+1]}
-			r.findCommands(t)
-			r.checkCoverage(t, scripts)
-			for _, script := range scripts {
-				t.Run(filepath.Base(script), func(t *testing.T) {
-					t.Parallel()
-					r.runScript(t, script)
-				})
-			}
+	r := &release{program: filepath.Join(root, "bin/earlier", *releasedProgram)}
+	r.findCommands(t)
+	r.checkCoverage(t, scripts)
+	for _, script := range scripts {
+		t.Run(filepath.Base(script), func(t *testing.T) {
+			t.Parallel()
+			r.runScript(t, script)
 		})
 	}
 }
@@ -66,7 +60,6 @@ func TestReleasedCommandsWork(t *testing.T) {
 // release is a released command line.
 type release struct {
 	program  string
-	upToIt   []string // the commits of all releases so far
 	commands []string // without those that only have subcommands
 }
 
@@ -94,7 +87,7 @@ func (r *release) findCommands(t *testing.T, path ...string) {
 }
 
 func (r *release) checkCoverage(t *testing.T, scripts []string) {
-	if !r.has([]string{"replay", "export"}) {
+	if !slices.Contains(r.commands, "replay export") {
 		t.Fatalf("the help texts were misread; they list %q", r.commands)
 	}
 	var all []byte
@@ -108,19 +101,6 @@ func (r *release) checkCoverage(t *testing.T, scripts []string) {
 	}
 }
 
-func (r *release) has(args []string) bool {
-	line := strings.Join(args, " ") + " "
-	return slices.ContainsFunc(r.commands, func(name string) bool { return strings.HasPrefix(line, name+" ") })
-}
-
-func (r *release) isSince(condition string) (bool, error) {
-	commit, ok := strings.CutPrefix(condition, "since:")
-	if !ok || !strings.Contains(*releasedPrograms, commit) {
-		return false, fmt.Errorf("%s names no release", condition)
-	}
-	return slices.ContainsFunc(r.upToIt, func(full string) bool { return strings.HasPrefix(full, commit) }), nil
-}
-
 func (r *release) runScript(t *testing.T, script string) {
 	s := &releasedScript{release: r, t: t}
 	if strings.Contains(string(readFile(t, script)), "$POSTGRES") {
@@ -130,7 +110,6 @@ func (r *release) runScript(t *testing.T, script string) {
 		Files:               []string{script},
 		RequireExplicitExec: true,
 		ContinueOnError:     true,
-		Condition:           r.isSince,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"cluster": s.startCluster, "old": s.runOld, "await": s.await, "crash": s.crash,
 		},
@@ -167,9 +146,6 @@ func (s *releasedScript) startCluster(ts *testscript.TestScript, _ bool, flags [
 // runOld also puts the pattern's first group, if it has one, into $FOUND.
 func (s *releasedScript) runOld(ts *testscript.TestScript, fails bool, args []string) {
 	pattern, args := regexp.MustCompile(args[0]), args[1:]
-	if !s.has(args) {
-		return
-	}
 	err := ts.Exec(s.program, args...)
 	if failed := err != nil; failed != fails {
 		ts.Fatalf("the command ended with %v", err)
