@@ -2250,6 +2250,7 @@ components:
               enabled: {type: boolean}
               caller: {$ref: '#/components/schemas/Caller'}
               user: {type: string, description: The user of the caller's session}
+              groups: {type: array, items: {type: string}, description: The names and patterns of the groups that the caller's roles are for}
               admins: {type: array, items: {type: string}}
               pending: {type: array, items: {type: string}}
               locked_out:
