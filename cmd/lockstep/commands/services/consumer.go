@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -93,86 +92,6 @@ func consumerList(a *cli.App) *cobra.Command {
 			return t.Write(w)
 		},
 	})
-}
-
-func consumerPut(a *cli.App) *cobra.Command {
-	var (
-		cfg     client.ConsumerConfig
-		push    = client.Push{Headers: map[string]string{}}
-		headers []string
-	)
-	c := consumerInfoCommand(a, "put", "Create a consumer or replace its settings", func(c *client.Consumer, ctx context.Context) (client.ConsumerInfo, error) {
-		before, err := c.Info(ctx)
-		if err != nil && cli.ExitCode(err) != cli.ExitRefused { // a refusal usually means that it is new
-			return before, err
-		}
-		after, err := c.Put(ctx, cfg)
-		if lost := resetFlags(before.ConsumerConfig, cfg, after.ConsumerConfig); err == nil && lost != nil {
-			fmt.Fprintln(a.Err, "lockstep: warning: put has reset the settings that you left out; to get them back, repeat it with", cli.Plain(strings.Join(lost, " ")))
-		}
-		for _, warning := range after.Warnings {
-			fmt.Fprintln(a.Err, "lockstep: warning:", cli.Plain(warning))
-		}
-		return after, err
-	})
-	c.SuggestFor = []string{"create", "add", "apply", "update"}
-	c.Long = `Create a consumer or replace its settings. Settings that you leave out get their
-defaults. An existing consumer keeps its position; seek moves it.`
-	c.Example += ` --attempts 5 --dead-letters orders_dead
-  lockstep consumer put shop orders audit --mode ordered --filter 'value.total > 1000'
-  lockstep consumer put shop orders crm --push https://crm.example.com/hook --secret CRM`
-	c.PreRunE = func(*cobra.Command, []string) error {
-		for _, header := range headers {
-			name, value, ok := strings.Cut(header, ":")
-			if _, twice := push.Headers[name]; !ok || twice {
-				return cli.Usagef("--header: write 'NAME: VALUE', once for each name")
-			}
-			push.Headers[name] = strings.TrimSpace(value)
-		}
-		if push.URL != "" {
-			cfg.Push = &push
-		} else if push.Secret != "" || len(headers) > 0 {
-			return cli.Usagef("--header and --secret need --push")
-		}
-		return nil
-	}
-	f := c.Flags()
-	f.Var((*positionFlag)(&cfg.From), "from", "where a new consumer begins (default start)")
-	f.StringVar(&cfg.Mode, "mode", "", "`MODE`: shared among workers (the default), or ordered")
-	f.DurationVar(&cfg.Lease, "lease", 0, "how long a worker has a message before it returns (default 30s)")
-	f.IntVar(&cfg.Attempts, "attempts", 0, "deliveries before a message is dead (default: 5 with --dead-letters, otherwise no limit)")
-	f.StringVar(&cfg.DeadLetters, "dead-letters", "", "the `TOPIC` for dead messages")
-	f.StringVar(&cfg.Filter, "filter", "", "deliver only messages for which this `EXPRESSION` over key and value is true")
-	f.StringVar(&push.URL, "push", "", "post the messages to this `URL`")
-	f.StringArrayVar(&headers, "header", nil, "with --push: send the header `'NAME: VALUE'`; can be repeated")
-	f.StringVar(&push.Secret, "secret", "", "with --push: sign with the secret of this `NAME` in the nodes' configuration")
-	return c
-}
-
-// resetFlags returns the former settings that have changed only because a put didn't give them.
-func resetFlags(before, given, after client.ConsumerConfig) (flags []string) {
-	was, asked, is, unset := settingFlags(before), settingFlags(given), settingFlags(after), settingFlags(client.ConsumerConfig{})
-	for i, flag := range was {
-		if flag != unset[i] && flag != is[i] && asked[i] == unset[i] {
-			flags = append(flags, flag)
-		}
-	}
-	return flags
-}
-
-// settingFlags returns a flag for each setting. It hides URLs and headers, which may have credentials.
-func settingFlags(c client.ConsumerConfig) []string {
-	var push, secret, headers string
-	if p := c.Push; p != nil {
-		push, secret = "--push URL", p.Secret
-		if len(p.Headers) > 0 {
-			headers = "--header 'NAME: VALUE'"
-		}
-	}
-	return []string{
-		"--mode " + c.Mode, "--lease " + c.Lease.String(), fmt.Sprint("--attempts ", c.Attempts), "--dead-letters " + c.DeadLetters,
-		"--filter " + cli.CommandLine(c.Filter), push, "--secret " + secret, headers,
-	}
 }
 
 func consumerDelete(a *cli.App) *cobra.Command {
