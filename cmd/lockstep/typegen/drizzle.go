@@ -21,7 +21,7 @@ const (
 
 // DrizzleOptions are the choices that both versions have.
 type DrizzleOptions struct {
-	// StringTimestamps keeps the nanoseconds, which a Date would lose.
+	// StringTimestamps makes them text instead of Dates.
 	StringTimestamps bool
 }
 
@@ -81,12 +81,23 @@ type drizzleWriter struct {
 
 func (w *drizzleWriter) table(t table) {
 	w.line("\nexport const %s = core.sqliteTable(\n  %s,\n  {", w.constants[t.name], quoted(t.name))
-	for _, f := range t.row.fields {
+	for _, f := range keyFirst(t) {
 		if c, isColumn := t.outline.Columns[f.name]; isColumn {
 			w.line("    %s: %s,", tsProperty(f.name), w.column(f, c))
 		}
 	}
 	w.line("  },\n  (t) => [core.primaryKey({ columns: [%s] })],\n);", columnsOf("t", t.outline.Key))
+}
+
+// keyFirst returns the fields of a row. Drizzle 0.45 takes a joined row for missing if its first column is null, which no key is.
+func keyFirst(t table) []field {
+	place := func(f field) int {
+		if i := slices.Index(t.outline.Key, f.name); i >= 0 {
+			return i
+		}
+		return len(t.outline.Key)
+	}
+	return slices.SortedStableFunc(slices.Values(t.row.fields), func(a, b field) int { return place(a) - place(b) })
 }
 
 func (w *drizzleWriter) column(f field, c outline.Column) string {

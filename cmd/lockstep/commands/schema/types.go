@@ -38,7 +38,7 @@ func schemaTypes(a *cli.App) *cobra.Command {
 		Long: `Generate typed functions for the procedures, tables and topics of a group, for the
 TypeScript, Python or Go client. Procedures that only read are sent as queries.
 drizzle describes the tables and their relations for Drizzle 0.45, and drizzle-1 for version 1.
-Their timestamps are Dates, which have only milliseconds. --timestamps string keeps all digits.
+Their timestamps are Dates, or text with --timestamps string.
 
 With --file, the schema comes from a file, and no cluster is needed. The code doesn't
 contain the group's name, so it serves all groups that have the schema.
