@@ -54,7 +54,8 @@ func (c *Contended) Unwrap() error { return c.Last }
 // does.
 //
 // After such a conflict, compute is called again with a new Attempt, so it must have no other
-// effects. If it returns an error, nothing is written and Certify returns that error. Every attempt
+// effects: a write beside its Attempt fails with the code outside_transaction.
+// If it returns an error, nothing is written and Certify returns that error. Every attempt
 // has a new id, because a conflict is a recorded outcome that the same id would return again. But
 // while an outcome is unknown, the same document is sent under the same id. If it is still unknown
 // at the deadline, the error says Unknown, and Certified has what Transact needs to find out.
@@ -74,7 +75,7 @@ func (c *Client) Certify(ctx context.Context, group string, o CertifyOptions, co
 	done := &Certified{}
 	for {
 		a := &Attempt{ctx: ctx, client: c, group: group, read: o.Read, params: map[string]any{}, types: map[string]string{}}
-		err := compute(a)
+		err := guarded(ctx, func() error { return compute(a) })
 		if err == nil {
 			err = a.err
 		}

@@ -54,6 +54,9 @@ type FileProgress struct {
 // wrapped, and leaves the file unchanged. Without a Key, such an error or a final refusal cancels
 // the upload.
 func (f *Files) Put(ctx context.Context, path string, content io.Reader, o PutFileOptions) (*FileInfo, error) {
+	if err := refuseSideWrite(); err != nil {
+		return nil, err
+	}
 	ctx = f.client.KeepCaller(ctx)
 	target, err := f.locate(path, o.SHA256, o.IfMatch)
 	if err != nil {

@@ -28,7 +28,8 @@ type Finished[T any] struct {
 // InTransaction runs f as one strictly serializable SQL transaction, and commits it unless f returns an error.
 //
 // If another transaction changes what f has seen, f runs again. So it must have no other effects, and must pass its
-// results through its return value. Attempts end at ctx's deadline or after Config.Timeout, with the code contended.
+// results through its return value. A write beside its Tx fails with the code outside_transaction, and so does the transaction.
+// Attempts end at ctx's deadline or after Config.Timeout, with the code contended.
 //
 // An empty id means a new one. With your own, the transaction happens once even if the program starts again.
 // The error then has the code already_committed. After an error that says Unknown, call it again with the error's id.
@@ -85,7 +86,11 @@ type function[T any] struct {
 
 func (fn *function[T]) attempt(ctx context.Context, tx *Tx) error {
 	fn.Attempts++
-	value, err := fn.call(tx)
+	var value T
+	err := guarded(ctx, func() (err error) {
+		value, err = fn.call(tx)
+		return err
+	})
 	writes, broken := tx.end(err == nil)
 	fn.mayRerun = broken != nil || err == nil
 	switch {

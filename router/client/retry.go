@@ -91,6 +91,11 @@ type tries struct {
 // do makes attempts until there is an answer, an error that repeating doesn't solve, or the
 // deadline passes.
 func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
+	if r.write {
+		if err := refuseSideWrite(); err != nil {
+			return nil, err
+		}
+	}
 	ctx = c.withCaller(ctx)
 	began := time.Now()
 	pause := firstPause

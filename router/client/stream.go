@@ -100,6 +100,9 @@ func (c *Client) Stream(ctx context.Context, group string, o StreamOptions) *Str
 // Send sends a document as one line, and adds an id if it has none. It blocks while the window is
 // full.
 func (s *Stream) Send(doc []byte) error {
+	if err := refuseSideWrite(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.order) >= s.o.Window && s.closed() == nil {

@@ -222,7 +222,7 @@ func (s *functionScene) setRole(rights string) {
 }
 
 func (s *functionScene) fork() {
-	s.must("POST", "/v1/groups/"+s.group+"-copy/restore?nodes=n1,n2,n3&from="+s.group, "")
+	s.must("POST", "/v1/groups/"+s.group+"-copy/restore?history=true&nodes=n1,n2,n3&from="+s.group, "")
 }
 
 func (s *functionScene) backUp() { s.backup = s.must("GET", "/export", "") }

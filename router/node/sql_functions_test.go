@@ -70,7 +70,11 @@ func (u *functionUser) execute(texts ...string) string {
 	for _, text := range texts {
 		list = append(list, client.Statement{SQL: text})
 	}
-	e, err := u.client.Execute(u.Context(), u.group, list, "")
+	var e *client.Executed
+	var err error
+	client.OutsideTransaction(func() { // it plays the rivals of functions too
+		e, err = u.client.Execute(u.Context(), u.group, list, "")
+	})
 	if err != nil {
 		u.Fatal(err)
 	}

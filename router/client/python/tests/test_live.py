@@ -1,6 +1,7 @@
 """Transactions and reads, against a real cluster."""
 
 import asyncio
+import copy
 import pickle
 import subprocess
 import sys
@@ -112,6 +113,21 @@ class Live(Blocking, unittest.TestCase):
         self.assertEqual(self.main.sql(sql, [name, at, took, b"\xfb\xff"]).dicts(), [row])
         self.assertIsNone(self.main.row("values", (name, 0, b"", at)))
 
+    def test_times_keep_their_nanoseconds(self):
+        texts = ["1969-12-31T23:59:59.123456789Z", "-0.000000001s"]
+        insert = """insert into "values" (name, n, raw, at, big, ratio, took, extra)
+            values (?, 0, x'', ?, 0, 0, ?, 1) returning at, took"""
+        (done,) = self.main.execute([lockstep.Statement(insert, [self.key, *texts])]).result
+        at, took = done.rows[0]
+        cut = datetime(1969, 12, 31, 23, 59, 59, 123456, timezone.utc)
+        self.assertTrue(cut < at < cut + timedelta(microseconds=1))
+        self.assertEqual(len({at, cut, copy.deepcopy(at)}), 2)
+        find = 'select count(*) from "values" where name = ? and at = ? and took = ?'
+        for same in at, at.astimezone(timezone(timedelta(hours=2))), pickle.loads(pickle.dumps(at)):
+            self.assertEqual(self.main.sql(find, [self.key, same, took]).rows, [(1,)])
+            row = self.main.row("values", (self.key, 0, b"", same))
+            self.assertEqual([row["at"], row["took"]], texts)
+
     def test_pages(self):
         amount = self.opened.revision + 10**6
         keys = [f"{self.key}-{n}" for n in range(5)]
@@ -142,7 +158,8 @@ class Live(Blocking, unittest.TestCase):
             seen.append(attempt.row("accounts", self.key)["balance"])
             self.assertIsNone(attempt.row("accounts", "nobody"))
             if len(seen) <= conflicts:
-                self.add(1)
+                with lockstep.outside_transaction():
+                    self.add(1)
             attempt.update("accounts", self.key, {"balance": 2 * seen[-1]})
             return seen[-1]
 

@@ -10,7 +10,15 @@ from concurrent.futures import ThreadPoolExecutor
 import cluster
 from support import PATIENCE, Async, Blocking, Mock
 
-from lockstep import AsyncClient, Client, LockstepError, Problem, Statement, new_id
+from lockstep import (
+    AsyncClient,
+    Client,
+    LockstepError,
+    Problem,
+    Statement,
+    new_id,
+    outside_transaction,
+)
 
 ADD = "update accounts set balance = balance + 1 where id = ?"
 
@@ -43,7 +51,8 @@ class Transaction(Blocking, unittest.TestCase):
 
     def set_balance(self, balance):
         sql = "update accounts set balance = ? where id = ?"
-        self.main.execute([Statement(sql, [balance, self.key])])
+        with outside_transaction():
+            self.main.execute([Statement(sql, [balance, self.key])])
 
     def increment(self, tx):
         [(balance,)] = tx.sql("select balance from accounts where id = ?", [self.key]).rows
@@ -79,6 +88,35 @@ class Transaction(Blocking, unittest.TestCase):
 
         self.assertEqual(self.main.transaction(self.function(work)).attempts, 2)
         self.assertEqual(list(map(self.balance, [self.key, undone, *keys])), [11, None, None, 0])
+
+    def test_a_write_beside_tx_is_refused_even_if_the_error_is_caught(self):
+        add, other = Statement(ADD, [self.key]), self.client(cluster.servers()).group("main")
+        opening = {"procedure": "open", "params": {"id": new_id(), "balance": 1}}
+        writes = {
+            "execute": lambda: self.main.execute([add]),
+            "transact": lambda: self.main.transact(opening),
+            "transaction": lambda: self.main.transaction(self.function(self.increment)),
+            "stream": lambda: list(self.main.transact_many([opening])),
+            "file": lambda: self.main.files.put(self.key, "text"),
+            "another client": lambda: other.execute([add]),
+        }
+        for name, write in writes.items():
+
+            def work(tx, write=write):
+                tx.execute([add])
+                self.assertEqual(self.balance(), 0)  # it may read
+                self.assertEqual(self.failure(LockstepError, write).code, "outside_transaction")
+
+            def compute(attempt, write=write):
+                attempt.update("accounts", self.key, {"balance": 1})
+                self.failure(LockstepError, write)
+
+            for run, function in (self.main.transaction, work), (self.main.certify, compute):
+                error = self.failure(LockstepError, run, self.function(function))
+                got = error.code, error.outcome, self.balance()
+                self.assertEqual(got, ("outside_transaction", "not_applied", 0), name)
+        self.assertIsNone(self.balance(opening["params"]["id"]))
+        self.assertIsNone(self.main.files.stat(self.key))
 
     def test_a_late_commit_gives_the_value_of_its_attempt(self):
         kept = []
@@ -226,6 +264,28 @@ class AsyncTransaction(Async, Transaction):
 
         asyncio.run(main(cancels=False))
         asyncio.run(main(cancels=True))
+        self.assertEqual(self.balance(), 2)
+
+    def test_a_function_may_take_the_errors_of_its_tasks_and_threads(self):
+        async def work(tx):
+            later = asyncio.create_task(tx.sql("select from"))
+            both = tx.sql("select from"), tx.sql(ADD, [self.key])
+            await asyncio.gather(*both, return_exceptions=True)
+            with self.assertRaises(Problem):
+                await later
+
+        def threaded(tx):
+            with ThreadPoolExecutor(1) as pool, self.assertRaises(Problem):
+                pool.submit(tx.sql, "select from").result()
+            tx.sql(ADD, [self.key])
+
+        async def main():
+            async with AsyncClient(cluster.servers()) as client:
+                await client.group("main").transaction(work)
+
+        asyncio.run(main())
+        with Client(cluster.servers()) as client:
+            client.group("main").transaction(threaded)
         self.assertEqual(self.balance(), 2)
 
     def test_a_failed_block_does_not_keep_the_write_of_a_thread(self):

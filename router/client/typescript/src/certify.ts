@@ -6,6 +6,7 @@ import { cancelled, hasCode, LockstepError } from "./errors.js";
 import { complete, refuseGenerator, warnOfLazyValue } from "./handlers.js";
 import { type CallOptions, check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
 import { encode, isRounded, type Scalar } from "./shape.js";
+import { WriteGuard } from "./side-writes.js";
 import { Typed } from "./text-types.js";
 import { jitter, longestPause, now, sleep } from "./time.js";
 
@@ -212,15 +213,21 @@ export async function certify<T>(
   let read: ReadOptions = consistency;
   for (let attempts = 1; ; attempts++) {
     const attempt = new Attempt((table, key) => target.group.row(table, key, { ...read, ...rest() }), target.columns);
-    const value = await complete(
-      compute(attempt),
-      () => Attempt.isUsed(attempt),
-      () => warnOfLazyValue(compute, "certify doesn't run a returned iterator, so writes in it are not sent"),
+    const guard = new WriteGuard();
+    const value = await guard.run(() =>
+      complete(
+        compute(attempt),
+        () => Attempt.isUsed(attempt),
+        () => warnOfLazyValue(compute, "certify doesn't run a returned iterator, so writes in it are not sent"),
+      ),
     );
+    if (guard.refusal) throw guard.refusal;
     Attempt.seal(attempt);
     try {
       // Each attempt has a new id, because the old one would return its conflict again.
-      return { ...(await send(target, attempt, rest)), value, attempts };
+      const outcome = await send(target, attempt, rest);
+      guard.release();
+      return { ...outcome, value, attempts };
     } catch (error) {
       if (!hasCode(error, "conflict") || !error.recorded) throw error;
       const pause = await backoff(attempts, error);

@@ -3,6 +3,7 @@ import type { Answer, Call, Cluster } from "./cluster.js";
 import type { HeaderSource } from "./headers.js";
 import type { CallOptions } from "./options.js";
 import type { Reply } from "./reply.js";
+import { refuseSideWrite } from "./side-writes.js";
 import type { Tokens } from "./tokens.js";
 
 /** All that a group, a topic or a task has of its client. So it can send nothing without deciding on a caller. */
@@ -63,6 +64,7 @@ export class Channel implements Channels {
   }
 
   fetch<T>(call: Call, options: CallOptions, anyType = false): Promise<Answer<T>> {
+    if (call.write) refuseSideWrite();
     return this.caller.context(() => this.cluster.fetch<T>(this.caller, call, options, anyType));
   }
 

@@ -27,9 +27,8 @@ export interface ClientOptions {
   nearby?: string | readonly string[];
   token?: Token;
   /**
-   * Whether an answer of the function token serves all calls, until it is refused or forgotten. By default it does in
-   * a page, and on Node until a call is made within an AsyncLocalStorage. Each call also asks once the function has
-   * returned a user's session outside a page, or one of the cluster's tokens without a promise.
+   * Whether an answer of the function token serves all calls, until it is refused or forgotten. Set it if the client
+   * has one user and the function is expensive. By default each call asks, except in a browser's page.
    */
   shareToken?: boolean;
   /** With it, servers without a scheme use HTTPS. */
@@ -80,6 +79,9 @@ const tuningNames = [
   "fetch",
 ];
 
+/** These routes take a POST, but change nothing. */
+const readingPost = /^\/v1\/(groups\/[^/]+\/(query|sql|watch)|auth\/session)$/;
+
 /** A short-lived token. */
 export interface Session {
   token: string;
@@ -90,9 +92,9 @@ export interface Session {
 }
 
 export interface SessionOptions extends CallOptions {
-  /** By default the session has all the caller's rights. */
-  role?: string;
-  /** Who has signed in, such as an email address. Roles and procedures see it as caller.user. It needs a role. */
+  /** What the session may do, as far as the caller may do it too. */
+  role: string;
+  /** Who has signed in, such as an email address. Roles and procedures see it as caller.user. */
   user?: string;
   /** Facts about the user, as up to 1 KiB of JSON. Roles and procedures see them as caller.claims. */
   claims?: object;
@@ -181,7 +183,7 @@ export class Client {
   }
 
   /** Issues a short-lived token, for example for a browser. It never has more rights than this client. */
-  async session(options: SessionOptions = {}): Promise<Session> {
+  async session(options: SessionOptions): Promise<Session> {
     check(options, callNames, "role", "user", "claims", "limits", "expires");
     const { role, user, claims, limits, expires } = options;
     const lifetime = typeof expires === "string" ? expires : duration(expires);
@@ -209,8 +211,9 @@ export class Client {
     if (method === "GET" && body !== undefined) throw new TypeError("a GET request has no body");
     if (typeof body === "string") checkText(body, "the body");
     const text = body === undefined || typeof body === "string" ? body : stringify(body);
-    const write = method !== "GET";
-    return this.#channels.begin(options).fetch({ method, path, query, body: text, write, long: write }, options, true);
+    const long = method !== "GET";
+    const write = long && !readingPost.test(path);
+    return this.#channels.begin(options).fetch({ method, path, query, body: text, write, long }, options, true);
   }
 
   /**

@@ -1,10 +1,10 @@
 // What only Drizzle 0.45 needs. Its types hide the members that a driver must change.
-import { Column, type DrizzleConfig, is, SQL, type SQLChunk, StringChunk, sql } from "drizzle-orm";
+import { Column, type DrizzleConfig, is, SQL, type SQLChunk, StringChunk } from "drizzle-orm";
 import { drizzle as proxy, SQLiteProxyTransaction } from "drizzle-orm/sqlite-proxy";
 import type { Connection, Query, Work } from "./drizzle-connection.js";
-import { fromTyped, nested, type Result, rowsOf, unnested, withType } from "./drizzle-values.js";
+import { runWork } from "./drizzle-transaction.js";
+import { fromTyped, type Result, rowsOf, withType, writtenTable } from "./drizzle-values.js";
 import { warn } from "./handlers.js";
-import { parse } from "./json.js";
 import type { WriteOptions } from "./options.js";
 import type { Tx } from "./transaction.js";
 
@@ -29,13 +29,18 @@ interface Selected {
 }
 
 export function databaseOfVersion0(connection: Connection, config: Config): unknown {
-  const single = async (sql: string, params: unknown[], method: string) =>
-    answerOf(await connection.one({ sql, params }), method);
-  const batch = async (queries: (Query & { method: string })[]) =>
-    (await connection.batch(queries)).map((result, i) => answerOf(result, queries[i]?.method));
+  const single = async (sql: string, params: unknown[], method: string) => {
+    const result = await connection.one({ sql, params }).finally(() => invalidate(session, mutationsOf(sql)));
+    return answerOf(result, method);
+  };
+  const batch = async (queries: (Query & { method: string })[]) => {
+    const mutations = queries.flatMap(({ sql }) => mutationsOf(sql));
+    const results = await connection.batch(queries).finally(() => invalidate(session, mutations));
+    return results.map((result, i) => answerOf(result, queries[i]?.method));
+  };
   const db = proxy(single, batch, withSafeCache(connection, config));
   const { session } = db as unknown as { session: Session };
-  keepNestedValues(session.dialect, connection.hasTypedExpressions());
+  keepNestedValues(session.dialect);
   Object.assign(session, {
     transaction: (work: Work, options?: WriteOptions) => transaction(connection, session, work, options),
     // Drizzle takes rows as the row of every other get, but would return only its first value here.
@@ -63,32 +68,41 @@ function withSafeCache(connection: Connection, config: Config): Config {
   return { ...config, cache: emptyCache((change) => cache.onMutate(change)) }; // other clients may read the same cache
 }
 
-async function transaction(connection: Connection, session: Session, work: Work, options?: WriteOptions) {
-  const mutations: Mutation[] = [];
-  const cache = emptyCache(async (mutation) => {
-    mutations.push(mutation);
-  });
-  const databaseOf = (tx: Tx): unknown => {
-    const client = async (sql: string, params: unknown[], method: string) =>
-      answerOf(await connection.one({ sql, params }, tx), method);
-    const own = Object.assign(Object.create(session), { client, cache });
-    const db = new SQLiteProxyTransaction("async", session.dialect as never, own, session.schema);
-    return Object.assign(db, { transaction: (inner: Work) => tx.nested((part) => inner(databaseOf(part))) });
-  };
+/** Drizzle tells its cache neither of batches nor of raw statements, so their text must show what they write. */
+function mutationsOf(sql: string): Mutation[] {
+  const table = writtenTable(sql);
+  return table === undefined ? [] : [{ tables: [table] }];
+}
+
+/** Comes after a write has ended. Before that, a reader could put the old rows into the cache again. */
+async function invalidate({ cache }: Session, mutations: Mutation[]): Promise<void> {
   try {
-    return await connection.transaction((tx) => work(databaseOf(tx)), options);
-  } finally {
-    // Before the commit, a reader could put the old rows into the cache again.
-    await Promise.all(mutations.map((mutation) => session.cache.onMutate(mutation))).catch((error) =>
-      warn("Drizzle's cache may have old rows after a transaction", error),
-    );
+    await Promise.all(mutations.map((mutation) => cache.onMutate(mutation)));
+  } catch (error) {
+    warn("Drizzle's cache may have old rows after a write", error);
   }
 }
 
-/** JSON keeps the values of these. */
-const safeInJson = /^(text|real|timestamp|json)\b/;
+async function transaction(connection: Connection, session: Session, work: Work, options?: WriteOptions) {
+  const mutations: Mutation[] = [];
+  const $cache = { invalidate: async (mutation: Mutation) => void mutations.push(mutation) };
+  const open = (tx: Tx) => {
+    const client = async (sql: string, params: unknown[], method: string) => {
+      mutations.push(...mutationsOf(sql));
+      return answerOf(await connection.one({ sql, params }, tx), method);
+    };
+    const own = Object.assign(Object.create(session), { client, cache: undefined });
+    const db = new SQLiteProxyTransaction("async", session.dialect as never, own, session.schema);
+    return Object.assign(db, { $cache });
+  };
+  try {
+    return await connection.transaction((tx) => runWork(tx, work, open), options);
+  } finally {
+    await invalidate(session, mutations);
+  }
+}
 
-function keepNestedValues(dialect: Dialect, hasTypes: boolean): void {
+function keepNestedValues(dialect: Dialect): void {
   const build = dialect.buildRelationalQuery.bind(dialect);
   dialect.buildRelationalQuery = (options) => {
     const query = build(options);
@@ -96,29 +110,16 @@ function keepNestedValues(dialect: Dialect, hasTypes: boolean): void {
     const cells = cellsOf(query.sql);
     if (!cells) throw new Error("lockstep: the driver can't read the nested rows of this version of Drizzle");
     for (const [i, item] of query.selection.entries()) {
+      if (item.isJson) continue;
       const { field } = item;
       const at = 2 * i; // commas are between them
-      if (is(field, Column) && !safeInJson.test(field.getSQLType())) {
-        cells[at] = nested(cells[at]);
-        item.field = decodedBy((text) => field.mapFromDriverValue(unnested(text)));
-      } else if (is(field, SQL.Aliased) && !item.isJson) {
-        cells[at] = hasTypes ? withType(cells[at]) : quoted(cells[at]);
-        item.field = decodedBy(hasTypes ? fromTyped : unquoted); // Drizzle has dropped the extra's own decoder
-      }
+      cells[at] = withType(cells[at]);
+      // Drizzle has dropped the own decoder of an extra.
+      item.field = decodedBy(is(field, Column) ? (text) => field.mapFromDriverValue(fromTyped(text)) : fromTyped);
     }
     return query;
   };
 }
-
-/**
- * Unlike nested, this takes an extra's value from one evaluation, and leaves the result of a JSON function a document.
- * Bytes become their literal, because json_quote would read them as JSONB.
- */
-function quoted(extra: SQLChunk): SQL {
-  return sql`case when typeof(${extra}) = 'blob' then quote(${extra}) else '' || json_quote(${extra}) end`;
-}
-
-const unquoted = (text: string) => (text.startsWith("X") ? unnested(text) : parse(text));
 
 const decodedBy = (mapFromDriverValue: (text: string) => unknown) => ({ sql: { decoder: { mapFromDriverValue } } });
 

@@ -2,7 +2,8 @@
 import { type SQL, type SQLChunk, sql } from "drizzle-orm";
 import { drizzle as proxy, SQLiteProxyTransaction, SqliteRemoteDatabase } from "drizzle-orm/sqlite-proxy";
 import type { Connection, Query, Work } from "./drizzle-connection.js";
-import { fromTyped, nested, type Result, rowsOf, unnested, withType } from "./drizzle-values.js";
+import { runWork } from "./drizzle-transaction.js";
+import { fromTyped, type Result, rowsOf, withType } from "./drizzle-values.js";
 import type { WriteOptions } from "./options.js";
 import type { Tx } from "./transaction.js";
 
@@ -43,7 +44,8 @@ type Class = new (...args: unknown[]) => object;
 
 const forbidJsonb = true;
 
-export function databaseOfVersion1(connection: Connection, config: { codecs?: object }): unknown {
+export function databaseOfVersion1(connection: Connection, config: { codecs?: object; cache?: object }): unknown {
+  if (config.cache) console.warn("lockstep: version 1 of Drizzle has no cache for this kind of driver, so it is off");
   const executors = {
     ...executorsOf(connection),
     batch: async (queries: (Query & Wanted)[]) =>
@@ -51,14 +53,17 @@ export function databaseOfVersion1(connection: Connection, config: { codecs?: ob
   };
   const { session } = (proxy as unknown as Open)(executors, { ...config, codecs: { ...codecs(), ...config.codecs } });
   const { dialect, relations } = session;
-  keepNestedValues(dialect, connection.hasTypedExpressions());
-  const databaseOf = (tx: Tx): unknown => {
+  if (!dialect.collectRelationalQuery) {
+    throw new Error("lockstep: the driver doesn't know this version of Drizzle: install 0.45, or 1.0.0-rc.6 or later");
+  }
+  keepNestedValues(dialect);
+  const open = (tx: Tx) => {
     const own = Object.assign(Object.create(session), { client: executorsOf(connection, tx) });
-    const db = new (SQLiteProxyTransaction as Class)("async", dialect, own, relations, 0, forbidJsonb);
-    return Object.assign(db, { transaction: (inner: Work) => tx.nested((part) => inner(databaseOf(part))) });
+    return new (SQLiteProxyTransaction as Class)("async", dialect, own, relations, 0, forbidJsonb);
   };
   Object.assign(session, {
-    transaction: (work: Work, options?: WriteOptions) => connection.transaction((tx) => work(databaseOf(tx)), options),
+    transaction: (work: Work, options?: WriteOptions) =>
+      connection.transaction((tx) => runWork(tx, work, open), options),
   });
   return new (SqliteRemoteDatabase as Class)("async", dialect, session, relations, forbidJsonb);
 }
@@ -103,18 +108,18 @@ function codecs(): object {
 }
 
 /** Encodes nested rows in a SELECT around Drizzle's own. Inside of that, ORDER BY would find the encoded values. */
-function keepNestedValues(dialect: Dialect, hasTypes: boolean): void {
+function keepNestedValues(dialect: Dialect): void {
   const collect = dialect.collectRelationalQuery.bind(dialect);
   dialect.collectRelationalQuery = (level, chunks) => {
     if (!level.nested) return collect(level, chunks);
     const config = level.queryConfig === true ? {} : level.queryConfig;
-    // Without an OFFSET, SQLite merges both SELECTs, and evaluates an extra each time that nested names it.
+    // Without an OFFSET, SQLite merges both SELECTs, and may evaluate an extra again for the order.
     const queryConfig = { ...config, limit: config?.limit ?? sql`-1`, offset: config?.offset ?? sql`0` };
     const rows: SQLChunk[] = [];
     const selection = collect({ ...level, queryConfig }, rows);
-    const cells = selection.map((item) => encoded(item, hasTypes));
+    const cells = selection.map(encoded);
     chunks.push(sql`select ${sql.join(cells, sql`, `)} from (${sql.join(rows)})`);
-    return selection.map((item) => withDecoding(item, hasTypes));
+    return selection.map(withDecoding);
   };
 }
 
@@ -124,21 +129,13 @@ function staysJson({ fieldType, field, subqueryDecoder }: Selected): boolean {
   return fieldType === "Nested" || Boolean(decoder.mapFromJsonValue);
 }
 
-/** A column's own decoder knows its type. Only the node knows that of an extra. */
-function encodingOf(item: Selected, hasTypes: boolean) {
-  const isExtra = item.fieldType !== "Column";
-  return hasTypes && isExtra ? { encode: withType, decode: fromTyped } : { encode: nested, decode: unnested };
-}
-
-function encoded(item: Selected, hasTypes: boolean): SQL {
-  const { encode } = encodingOf(item, hasTypes);
+function encoded(item: Selected): SQL {
   const name = sql.identifier(item.key);
-  return sql`${staysJson(item) ? name : encode(name)} as ${name}`;
+  return sql`${staysJson(item) ? name : withType(name)} as ${name}`;
 }
 
-function withDecoding(item: Selected, hasTypes: boolean): Selected {
+function withDecoding(item: Selected): Selected {
   if (staysJson(item)) return item;
   const { codec = (value) => value } = item;
-  const { decode } = encodingOf(item, hasTypes);
-  return { ...item, codec: (text) => codec(decode(text as string)) };
+  return { ...item, codec: (text) => codec(fromTyped(text as string)) };
 }

@@ -20,6 +20,27 @@ export const int = customType<{ data: Int; driverData: Int | string }>({
   fromDriver: (value) => (typeof value === "string" ? toInt(BigInt(value)) : value), // SQL has a large uint as text
 });
 
+/** A Date that keeps the digits after its milliseconds, so that it still finds its row. Changing it drops them. */
+class ExactDate extends Date {
+  /** Libraries copy a Date with its own constructor, so that stays the usual one. */
+  #read: { text: string; time: number } | undefined;
+
+  static of(text: string): ExactDate {
+    const date = new ExactDate(text);
+    date.#read = { text, time: date.getTime() };
+    return date;
+  }
+
+  override toISOString(): string {
+    return this.#read?.time === this.getTime() ? this.#read.text : super.toISOString();
+  }
+}
+
+function dateOf(text: string): Date {
+  const exact = asInAnswers(text);
+  return /\.\d{4,}Z$/.test(exact) ? ExactDate.of(exact) : new Date(exact);
+}
+
 const dateTimestamp = customType<{
   data: Date;
   driverData: string;
@@ -27,7 +48,7 @@ const dateTimestamp = customType<{
 }>({
   dataType: () => "timestamp",
   toDriver: unlessNull((date) => date.toISOString()),
-  fromDriver: (text) => new Date(withZone(text)),
+  fromDriver: dateOf,
 });
 
 const stringTimestamp = customType<{
@@ -41,8 +62,8 @@ const stringTimestamp = customType<{
 });
 
 /**
- * A column of the type timestamp. It is a Date, which has only milliseconds, or exact text with the mode "string".
- * Drizzle's own timestamp modes are for columns of the type int.
+ * A column of the type timestamp. It is a Date, or text with the mode "string". A Date that was read keeps finer digits
+ * than milliseconds for toISOString, JSON and queries. Drizzle's own timestamp modes are for columns of the type int.
  */
 export const timestamp = ((...args: (string | { mode?: string })[]) => {
   const config = args.find((arg) => typeof arg === "object");

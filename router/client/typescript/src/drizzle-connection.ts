@@ -12,8 +12,12 @@ export interface Query {
 /** The function of db.transaction. It gets Drizzle's own object. */
 export type Work = (tx: unknown) => unknown;
 
-/** With this, * has the same order of columns as in a transaction. */
-const writtenOrder = { prefer: "order=written" };
+/**
+ * Groups with an earlier language need to be asked for both. An expression then has the same value as in a nested row,
+ * and * has the same order of columns in a read as in a transaction.
+ */
+const ofWrites = { prefer: "expressions=typed" };
+const ofReads = { prefer: "expressions=typed, order=written" };
 
 /** Sends the queries of every version of Drizzle to a group. */
 export class Connection {
@@ -23,14 +27,14 @@ export class Connection {
     if (!tx && !onlyReads(query.sql)) return (await this.batch([query]))[0] as Result;
     const { sql, params } = statementOf(query.sql, query.params);
     if (tx) return tx.sql<unknown[]>(sql, params, { arrays: true });
-    const read = await this.group.sql<unknown[]>(sql, params, { arrays: true, headers: writtenOrder });
+    const read = await this.group.sql<unknown[]>(sql, params, { arrays: true, headers: ofReads });
     return { ...read, changes: 0 };
   }
 
   async batch(queries: Query[]): Promise<Result[]> {
     const statements = queries.map(({ sql, params }) => statementOf(sql, params));
     try {
-      return (await this.group.execute<unknown[]>(statements, { arrays: true })).result;
+      return (await this.group.execute<unknown[]>(statements, { arrays: true, headers: ofWrites })).result;
     } catch (error) {
       // Awaiting the query again would send it under a new id.
       if (error instanceof LockstepError && error.outcome === "unknown") error.statements = statements;
@@ -40,14 +44,10 @@ export class Connection {
 
   async transaction(work: (tx: Tx) => unknown, options: WriteOptions & { behavior?: string } = {}): Promise<unknown> {
     const { behavior: _, ...own } = options; // every transaction is serializable, and locks nothing
-    return (await this.group.transaction(work, own)).value;
+    return (await this.group.transaction(work, { ...own, headers: { ...ofWrites, ...own.headers } })).value;
   }
 
   mayChangeCaller(): boolean {
     return Group.mayChangeCaller(this.group);
-  }
-
-  hasTypedExpressions(): boolean {
-    return Group.hasTypedExpressions(this.group);
   }
 }

@@ -1,7 +1,7 @@
 // The values between Drizzle and a group: params, and the cells of plain and nested rows.
 import { type SQL, type SQLChunk, sql } from "drizzle-orm";
 import { shaped } from "./documents.js";
-import { Double, parse, stringify, toInt } from "./json.js";
+import { Double, parse, stringify } from "./json.js";
 import type { Column, StatementResult } from "./sql.js";
 import type { Statement } from "./statement.js";
 
@@ -14,6 +14,18 @@ export function onlyReads(text: string): boolean {
   return (
     /^(select|values|with)$/i.test(words[0] ?? "") && !words.some((word) => /^(insert|update|delete)$/i.test(word))
   );
+}
+
+/** These may stand between the keyword of a write and its table. */
+const beforeTable = /^(or|rollback|abort|replace|fail|ignore|into|from)$/i;
+
+/** Returns the table that a statement writes, if it does. */
+export function writtenTable(text: string): string | undefined {
+  const words = text.match(tokens)?.filter((token) => !/^(--|\/\*)/.test(token)) ?? [];
+  const keyword = words.findIndex((word) => /^(insert|into|update|delete)$/i.test(word));
+  if (keyword < 0) return undefined;
+  const name = words.slice(keyword + 1).find((word) => !beforeTable.test(word));
+  return name && /^\W/.test(name) ? name.slice(1, -1) : name;
 }
 
 /** Drizzle doesn't say which column a param is for. As in SQLite's drivers, a number beyond 2^53 is a double. */
@@ -45,31 +57,11 @@ function plain(value: unknown, type?: Column["type"]): unknown {
 }
 
 /**
- * Nested rows travel as JSON, which has no bytes, and in which Drizzle rounds long numbers. So those become their
- * literals. Short numbers stay.
- */
-export function nested(cell: SQLChunk): SQL {
-  const needsLiteral = sql`typeof(${cell}) = 'blob' or length(${cell}) > 15`;
-  return sql`case when typeof(${cell}) = 'text' then 't' || ${cell} when ${needsLiteral} then quote(${cell}) else ${cell} end`;
-}
-
-/** Returns the value that a plain row has for a result of nested. */
-export function unnested(text: string | number): unknown {
-  if (typeof text === "number") return text;
-  if (text.startsWith("t")) return text.slice(1);
-  if (text.startsWith("X")) {
-    const pairs = text.slice(2, -1).match(/../g) ?? [];
-    return Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16));
-  }
-  return /^-?\d+$/.test(text) ? toInt(BigInt(text)) : Number(text);
-}
-
-/**
- * Encodes an extra of a nested row with the type that it has in a plain row. Earlier nodes lack the function.
+ * Nested rows travel as JSON, which lacks most types. This encodes a cell with the type that it has in a plain row.
  * The result is a string within the row's JSON, so that Drizzle rounds none of its numbers.
  */
-export function withType(extra: SQLChunk): SQL {
-  return sql`'' || with_type(${extra})`;
+export function withType(cell: SQLChunk): SQL {
+  return sql`'' || with_type(${cell})`;
 }
 
 /** Returns the value that a plain row has for a result of withType. */

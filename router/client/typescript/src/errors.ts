@@ -32,7 +32,8 @@ interface Origin {
 
 /**
  * A request that failed. Decide by code, outcome and retryable, never by the message. The client adds the codes
- * unavailable, cancelled, unexpected_answer, incomplete, contended, stream_ended and token_failed to the server's.
+ * unavailable, cancelled, unexpected_answer, incomplete, contended, outside_transaction, stream_ended and token_failed
+ * to the server's.
  */
 export class LockstepError extends Error {
   override readonly name = "LockstepError";

@@ -5,6 +5,7 @@ import { type FileInfo, matching } from "./file-info.js";
 import { kindOf } from "./json.js";
 import { type CallOptions, check, newId, type WriteOptions, writeNames } from "./options.js";
 import { Sha256 } from "./sha256.js";
+import { refuseSideWrite } from "./side-writes.js";
 import { duration, now, until } from "./time.js";
 import { chunks } from "./transport-fetch.js";
 import { utf8Of } from "./utf8.js";
@@ -53,6 +54,7 @@ export async function upload(
   if (options.size !== undefined && !(Number.isSafeInteger(options.size) && options.size >= 0)) {
     throw new TypeError(`the option size must be a whole number of bytes, not ${kindOf(options.size)}`);
   }
+  refuseSideWrite();
   const id = options.id ?? newId();
   const headers = {
     "idempotency-key": id,

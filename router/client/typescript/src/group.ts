@@ -99,11 +99,6 @@ export class Group {
     return group.#channels.varies;
   }
 
-  /** Reports whether the group's client has the option typedExpressions. */
-  static hasTypedExpressions(group: Group): boolean {
-    return group.#channels.cluster.wire.typedExpressions;
-  }
-
   /** Calls a procedure of the schema as a transaction. */
   call<T = unknown>(procedure: string, params?: object, options: TransactOptions = {}): Promise<Outcome<T>> {
     return this.transact({ procedure, params }, options);
@@ -151,8 +146,9 @@ export class Group {
 
   /**
    * Runs a function as one strictly serializable SQL transaction, and commits it unless the function throws. If another
-   * transaction changes what it has seen, it runs again, so it must have no other effects. The timeout limits each
-   * request, and the time in which attempts begin. If the id has committed before, the error is already_committed.
+   * transaction changes what it has seen, it runs again, so it must have no other effects. A write beside its tx fails
+   * with outside_transaction. The timeout limits each request, and the time in which attempts begin. If the id has
+   * committed before, the error is already_committed.
    */
   transaction<T>(work: (tx: Tx) => T | Promise<T>, options: WriteOptions = {}): Promise<Finished<T>> {
     return transaction(this.#channels.begin(options), this.name, work, options);
@@ -219,16 +215,17 @@ export class Group {
     return answer;
   }
 
-  /** Iterates over the pages of a query's scan. Each is read at its own revision, unless atRevision is set. */
+  /** Iterates over the pages of a query's scan. All are read at the revision of the first. */
   queryPages<T = unknown>(document: QueryDocument, options: QueryOptions = {}): AsyncGenerator<QueryResult<T>> {
     return this.#pinned(options).#queryPages<T>(document, options);
   }
 
   async *#queryPages<T>(document: QueryDocument, options: QueryOptions): AsyncGenerator<QueryResult<T>> {
-    let { after } = options;
+    let { after, atRevision } = options;
     do {
-      const page = await this.query<T>(document, { ...options, limit: options.limit ?? 1000, after });
+      const page = await this.query<T>(document, { ...options, limit: options.limit ?? 1000, after, atRevision });
       after = page.next;
+      atRevision = page.revision;
       yield page;
     } while (after);
   }
@@ -256,7 +253,7 @@ export class Group {
     }
   }
 
-  /** Iterates over the rows of all pages. */
+  /** Iterates over the rows of all pages, at one revision. */
   rows<T = Row>(table: string, options: PageOptions = {}): AsyncGenerator<T> {
     return this.#pinned(options).#rows<T>(table, options);
   }
@@ -265,7 +262,7 @@ export class Group {
     for await (const page of this.pages<T>(table, { ...options, limit: options.limit ?? 1000 })) yield* page.rows;
   }
 
-  /** Iterates over a table's pages. Each is read at its own revision, unless atRevision is set. */
+  /** Iterates over a table's pages. All are read at the revision of the first. */
   pages<T = Row>(table: string, options: PageOptions = {}): AsyncGenerator<Page<T>> {
     return pages(this.#channels.begin(options), this.#path("tables", table, "rows"), options);
   }

@@ -31,6 +31,7 @@ export { type CallOptions, type Key, type KeyValue, newId, type ReadOptions, typ
 export type { PageOptions, TableOptions } from "./rows.js";
 export { groupFor } from "./series.js";
 export { decode, type Scalar, type Shape } from "./shape.js";
+export { outsideTransaction } from "./side-writes.js";
 export type {
   Column,
   ExecuteOptions,

@@ -27,11 +27,12 @@ function rangeQuery(options: RangeOptions): Query {
 
 export async function* pages<T>(channel: Channel, path: string, options: PageOptions): AsyncGenerator<Page<T>> {
   check(options, readNames, "shape", "index", "prefix", "limit", "after");
-  let { after } = options;
+  let { after, atRevision } = options;
   do {
-    const query = { ...rangeQuery(options), limit: options.limit, after };
+    const query = { ...rangeQuery({ ...options, atRevision }), limit: options.limit, after };
     const page = await channel.json<Page<unknown>>({ method: "GET", path, query, valid: hasRevision }, options);
     after = page.next;
+    atRevision = page.revision;
     yield { ...page, rows: page.rows.map((row) => shaped<T>(options.shape, row)) };
   } while (after);
 }

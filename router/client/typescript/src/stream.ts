@@ -12,6 +12,7 @@ import {
 } from "./errors.js";
 import { isObject, parse, stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId, pathOf } from "./options.js";
+import { refuseSideWrite } from "./side-writes.js";
 import { described } from "./text-types.js";
 import { jitter, now, onAbort, Scope, sleep } from "./time.js";
 import { mayHaveApplied, Tries } from "./tries.js";
@@ -69,6 +70,7 @@ export async function* stream<T>(
   options: StreamOptions,
 ): AsyncGenerator<Line<T>> {
   check(options, callNames, "shape", "ordered", "window", "stall");
+  refuseSideWrite();
   yield* new Stream<T>(channel, pathOf("groups", group, "transactions"), options).run(documents);
 }
 

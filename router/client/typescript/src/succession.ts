@@ -20,12 +20,6 @@ export function succession(held: string | undefined, offered: string | undefined
 
 export const isAnonymous = (header = ""): boolean => /^(bearer)?$/i.test(header);
 
-/** A damaged session counts too, because a visitor may have sent it. */
-export function mayNameUser(header: string): boolean {
-  const session = sessionOf(header);
-  return session !== undefined && (session.user !== "" || session.issuer === "");
-}
-
 interface Session {
   issuer: string;
   /** A digest; empty before format 9. */

@@ -1,6 +1,5 @@
-import { inBrowser, mayHaveVisitor } from "./context.js";
+import { inBrowser } from "./context.js";
 import { isObject, kindOf } from "./json.js";
-import { mayNameUser } from "./succession.js";
 import { Scope, until } from "./time.js";
 
 /**
@@ -21,18 +20,14 @@ export class TokenFailed extends Error {}
 /**
  * Turns the option token into Authorization headers.
  *
- * A function may fetch or sign a new token each time, so all calls share its answer until that is refused. Each call
- * asks from the first sign that the answer may depend on who is calling:
- *
- * - A call is made in an async context that may name a visitor.
- * - The function returns a user's session outside a page.
- * - It returns one of the cluster's tokens without a promise, so it has only looked that up.
+ * Nothing shows whether a function's answer depends on who is calling, so each call asks. Calls share an answer only if
+ * the program says so, or in a page, which has one visitor.
  */
 export class Tokens {
   /** Ends when the client has replaced this object. Running calls still use it. */
   readonly forgotten = new Scope();
   readonly #source: Token | undefined;
-  #use: "shared" | "shared so far" | "each call" = "shared so far";
+  #use: "shared" | "shared by a page" | "each call" = inBrowser() ? "shared by a page" : "each call";
   #kept: string | undefined;
   #pending: Promise<string> | undefined;
 
@@ -65,10 +60,8 @@ export class Tokens {
   get(): string | undefined | Promise<string> {
     const source = this.#source;
     if (typeof source !== "function") return this.#kept;
-    if (this.#use === "shared so far" && mayHaveVisitor()) this.#stopSharing();
-    if (this.#kept !== undefined) return this.#kept;
-    if (!this.#pending || this.#use === "each call") return this.#ask(source);
-    return this.mayDiffer ? this.#askAfter(this.#pending, source) : this.#pending;
+    if (this.#use === "each call") return this.#ask(source);
+    return this.#kept ?? this.#pending ?? this.#ask(source);
   }
 
   /** Drops a header that was refused, and reports whether there can be another. */
@@ -84,12 +77,7 @@ export class Tokens {
 
   /** Whether two calls that wait for a token may get different ones. */
   get mayDiffer(): boolean {
-    return this.#use === "each call" || (this.#use === "shared so far" && !inBrowser());
-  }
-
-  #stopSharing(): void {
-    this.#use = "each call";
-    this.#kept = undefined;
+    return this.renews && this.#use === "each call";
   }
 
   #ask(source: TokenFunction): string | Promise<string> {
@@ -97,39 +85,26 @@ export class Tokens {
       const given = source();
       if (isPromise(given)) return this.#use === "each call" ? awaited(given) : this.#expect(given);
       const header = headerOf(given);
-      if (this.#use !== "shared" && header.startsWith("Bearer lockstep_")) this.#stopSharing();
+      // The function has only looked its token up, so asking again costs nothing.
+      if (this.#use === "shared by a page" && header.startsWith("Bearer lockstep_")) this.#use = "each call";
       return this.#note(header);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  /** A pending answer belongs to its asker, and so does a failure. Other calls take only what was kept. */
-  async #askAfter(pending: Promise<string>, source: TokenFunction): Promise<string> {
-    try {
-      await pending;
-    } catch {
-      // its asker reports it
-    }
-    if (this.#kept !== undefined) return this.#kept;
-    this.forgotten.signal.throwIfAborted(); // the function would answer for the next user
-    return this.#ask(source);
-  }
-
   #expect(token: Promise<string>): Promise<string> {
     const pending = awaited(token)
       .then((header) => this.#note(header))
       .finally(() => {
-        if (this.#pending === pending) this.#pending = undefined;
+        this.#pending = undefined;
       });
     this.#pending = pending;
-    // The asker continues in the same tick as the calls in askAfter, so that they can share a batch.
-    return this.mayDiffer ? pending.then((header) => header) : pending;
+    return pending;
   }
 
   /** Keeps an answer if it may serve other calls. */
   #note(header: string): string {
-    if (this.mayDiffer && mayNameUser(header)) this.#stopSharing();
     if (this.#use !== "each call") this.#kept = header;
     return header;
   }

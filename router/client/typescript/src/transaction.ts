@@ -6,9 +6,11 @@ import { cancelled, hasCode, LockstepError, messageOf, problemOf, settled } from
 import { complete, refuseGenerator } from "./handlers.js";
 import { isObject, kindOf, stringify } from "./json.js";
 import { type CallOptions, check, newId, pathOf, type WriteOptions, writeNames } from "./options.js";
+import { WriteGuard } from "./side-writes.js";
 import { type RawResult, type RowForm, type StatementResult, statementDocuments, statementResult } from "./sql.js";
 import type { SqlParams, Statement } from "./statement.js";
 import { now, sleep } from "./time.js";
+import { Failures } from "./unhandled.js";
 
 /** With longer pauses between attempts, a function that has lost often would get too few chances. */
 const longestRerunPause = 500;
@@ -115,13 +117,26 @@ class Part implements Tx {
     return this.#attempt.id;
   }
 
-  async sql<T>(sql: string, params?: SqlParams, form?: RowForm): Promise<StatementResult<T>> {
-    return (await this.execute<T>([{ sql, params }], form))[0] as StatementResult<T>;
+  get isUndone(): boolean {
+    return this.#isWithin((part) => part.#state === "undone");
   }
 
-  async execute<T>(statements: readonly Statement[], form: RowForm = {}): Promise<StatementResult<T>[]> {
+  sql<T>(sql: string, params?: SqlParams, form?: RowForm): Promise<StatementResult<T>> {
+    const result = this.#execute<T>([{ sql, params }], form).then(([only]) => only as StatementResult<T>);
+    return this.#attempt.failures.watch(this, result);
+  }
+
+  execute<T>(statements: readonly Statement[], form?: RowForm): Promise<StatementResult<T>[]> {
+    return this.#attempt.failures.watch(this, this.#execute<T>(statements, form));
+  }
+
+  nested<T>(work: (part: Tx) => T | Promise<T>): Promise<T> {
+    return this.#attempt.failures.watch(this, this.#nested(work));
+  }
+
+  async #execute<T>(statements: readonly Statement[], form: RowForm = {}): Promise<StatementResult<T>[]> {
     check(form, ["arrays"]);
-    if (this.#isWithin((part) => part.#state === "undone")) {
+    if (this.isUndone) {
       throw new TypeError("the nested part was rolled back: await every statement before its function ends");
     }
     try {
@@ -138,7 +153,7 @@ class Part implements Tx {
     return value;
   }
 
-  async nested<T>(work: (part: Tx) => T | Promise<T>): Promise<T> {
+  async #nested<T>(work: (part: Tx) => T | Promise<T>): Promise<T> {
     const part = new Part(this.#attempt, this);
     const began = this.#attempt.position();
     this.#attempt.openParts++;
@@ -188,6 +203,8 @@ class Attempt {
   recorded: Outcome | undefined;
   /** Why it can't commit. */
   broken: { error: unknown } | undefined;
+  readonly failures = new Failures<Part>();
+  readonly guard = new WriteGuard();
 
   readonly #sender: Sender;
   /** In JSON, so that later changes of their params don't reach them. */
@@ -257,13 +274,17 @@ class Attempt {
       this.broken ??= { error: new TypeError("a nested part is still running: await it before the function returns") };
     }
     await this.#queue;
-    if (!mayCommit) return;
     // An async callback that nobody awaits may be about to send a statement.
-    await afterReadyWork();
+    if (mayCommit) await afterReadyWork();
+    this.failures.close();
+    if (this.guard.refusal) this.broken ??= { error: this.guard.refusal };
+    if (!mayCommit) return;
     if (this.hasUnawaited) {
       const advice = "await every statement, and use for…of or Promise.all instead of forEach";
       this.broken ??= { error: new TypeError(`a function returned before its statements had finished: ${advice}`) };
     }
+    const unhandled = this.failures.unhandled((part) => !part.isUndone);
+    if (unhandled) this.broken ??= { error: failedUnseen(unhandled.error) };
   }
 
   commit(): Promise<Outcome> {
@@ -313,6 +334,13 @@ class Attempt {
   }
 }
 
+function failedUnseen(cause: unknown): TypeError {
+  const advice = "await every statement, and every function that runs one";
+  return new TypeError(`a statement has failed, and nothing has caught that: ${advice} (${messageOf(cause)})`, {
+    cause,
+  });
+}
+
 function alreadyCommitted({ id, group, revision }: Outcome): LockstepError {
   const detail = `an earlier call has committed under the id ${id}, so this one has changed nothing; its result is not kept`;
   return new LockstepError({
@@ -331,8 +359,8 @@ class Attempts<T> {
   count = 0;
   /** The last error is a difference that the transaction has met, and not one that the function has got elsewhere. */
   mayRerun = false;
-  /** The values of attempts whose commits may still arrive, by their names. */
-  readonly #inFlight = new Map<string, T>();
+  /** The attempts whose commits may still arrive, by their names. */
+  readonly #inFlight = new Map<string, { value: T; guard: WriteGuard }>();
   /** The last error is that a commit got no answer in time. */
   #isUnanswered = false;
 
@@ -346,7 +374,7 @@ class Attempts<T> {
     this.count++;
     this.mayRerun = false;
     const attempt = new Attempt(this.sender);
-    const [called] = await Promise.allSettled([new Part(attempt).run(this.work)]);
+    const [called] = await Promise.allSettled([attempt.guard.run(() => new Part(attempt).run(this.work))]);
     await attempt.end(called.status === "fulfilled");
     if (attempt.recorded) return this.#finish(attempt.recorded);
     if (attempt.broken) {
@@ -356,11 +384,13 @@ class Attempts<T> {
     }
     if (called.status === "rejected") throw called.reason;
     const needsCommit = attempt.writes || this.hasOwnId || this.#inFlight.size > 0;
-    return needsCommit ? this.#commit(attempt, called.value) : { value: called.value, attempts: this.count };
+    if (needsCommit) return this.#commit(attempt, called.value);
+    attempt.guard.release();
+    return { value: called.value, attempts: this.count };
   }
 
   async #commit(attempt: Attempt, value: T): Promise<Finished<T>> {
-    this.#inFlight.set(attempt.name, value);
+    this.#inFlight.set(attempt.name, { value, guard: attempt.guard });
     let outcome: Outcome;
     try {
       outcome = await attempt.commit();
@@ -376,11 +406,11 @@ class Attempts<T> {
 
   #finish(outcome: Outcome): Finished<T> {
     const name = isObject(outcome.result) ? String(outcome.result.attempt) : "";
-    const isOurs = this.#inFlight.has(name);
-    const value = this.#inFlight.get(name) as T;
+    const ours = this.#inFlight.get(name);
     this.#inFlight.clear();
-    if (!isOurs) throw alreadyCommitted(outcome);
-    return { value, outcome, attempts: this.count };
+    if (!ours) throw alreadyCommitted(outcome);
+    ours.guard.release();
+    return { value: ours.value, outcome, attempts: this.count };
   }
 
   /** Ends a function that has failed. If an earlier commit may still arrive, a rollback competes with it for the id. */

@@ -4,18 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import http from "node:http";
 import { describe, it } from "node:test";
 import { Client, LockstepError } from "lockstep-client";
-import {
-  eventually,
-  isBatch,
-  linesOf,
-  mock,
-  problem,
-  root,
-  run,
-  sendJson,
-  sendLines,
-  withoutVisitor,
-} from "./support.mjs";
+import { eventually, isBatch, linesOf, mock, problem, root, run, sendJson, sendLines } from "./support.mjs";
 
 const committed = (id) => ({ id, status: "committed", revision: 1, result: id });
 const answerLine = ({ transaction }, index) => ({ index, status: 200, body: committed(transaction.id) });
@@ -141,31 +130,32 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
       for (const name of ["traceparent", "tracestate", "x-request-id"]) assert.equal(ab.headers[name], undefined);
     });
 
-    it(
-      "a token that is refused for a batch or a line is renewed once",
-      withoutVisitor(async (t) => {
-        const body = problem("unauthenticated", { status: 401 });
-        const refusals = [
-          (response) => sendJson(response, body, 401),
-          (response) =>
-            sendLines(
-              response,
-              [0, 1].map((index) => ({ index, status: 401, body })),
-            ),
-        ];
-        for (const refuse of refusals) {
-          let made = 0;
-          const handle = (request, response) => {
-            if (request.headers.authorization === "Bearer t2") commit(request, response);
-            else refuse(response);
-          };
-          const onRetry = () => assert.fail("it is still the first attempt");
-          const { all, requests } = await start(t, handle, { token: async () => `t${++made}`, onRetry });
-          await all("ab");
-          assert.deepEqual([made, summary(requests.filter(isBatch))], [2, ["batch ab"]]);
-        }
-      }),
-    );
+    it("a token that is refused for a batch or a line is renewed once", async (t) => {
+      const body = problem("unauthenticated", { status: 401 });
+      const refusals = [
+        (response) => sendJson(response, body, 401),
+        (response) =>
+          sendLines(
+            response,
+            [0, 1].map((index) => ({ index, status: 401, body })),
+          ),
+      ];
+      for (const refuse of refusals) {
+        let made = 0;
+        const handle = (request, response) => {
+          if (request.headers.authorization === "Bearer t2") commit(request, response);
+          else refuse(response);
+        };
+        const onRetry = () => assert.fail("it is still the first attempt");
+        const { all, requests } = await start(t, handle, {
+          token: async () => `t${++made}`,
+          shareToken: true,
+          onRetry,
+        });
+        await all("ab");
+        assert.deepEqual([made, summary(requests.filter(isBatch))], [2, ["batch ab"]]);
+      }
+    });
 
     it("they have limits of lines and bytes", async (t) => {
       const { call, requests } = await start(t);

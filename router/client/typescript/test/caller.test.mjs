@@ -2,20 +2,19 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncResource } from "node:async_hooks";
 import { readFileSync } from "node:fs";
-import { test as nodeTest } from "node:test";
+import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { Client } from "lockstep-client";
 import { drizzle } from "lockstep-client/drizzle";
 import { captureWith } from "../dist/context.js";
 import { succession } from "../dist/succession.js";
-import { collect, eventually, mock, problem, sendJson, withoutVisitor } from "./support.mjs";
-
-const test = (name, body) => nodeTest(name, withoutVisitor(body));
+import { collect, eventually, mock, problem, sendJson } from "./support.mjs";
 
 const shared = JSON.parse(readFileSync(new URL("../../testdata/succession.json", import.meta.url)));
 const tokenOf = (name) => shared.headers[name].slice("Bearer ".length);
 const visitor = new AsyncLocalStorage();
+const outsideAnyContext = AsyncLocalStorage.snapshot(); // the test runner has a context of its own
 const headers = () => ({ authorization: shared.headers[visitor.getStore()] });
 
 /** Its node answers everything with the name of the request's token. */
@@ -146,13 +145,13 @@ test("one visitor's bad token doesn't fail another's call", async (t) => {
   assert.equal(name, "bob");
 });
 
-test("a call that waits to ask doesn't get the next user's token", async (t) => {
+test("a call whose token is still to come doesn't get the next user's", async (t) => {
   let user = "ann";
   const { client, who } = await start(t, { token: async () => tokenOf(user) });
-  const calls = [who(), who().catch((error) => error.code)];
+  const calls = [who(), who()];
   user = "bob";
   client.forgetToken();
-  assert.deepEqual(await Promise.all(calls), ["ann", "cancelled"]);
+  assert.deepEqual(await Promise.all(calls), ["ann", "ann"]);
 });
 
 function becomePage(t) {
@@ -164,24 +163,23 @@ function becomePage(t) {
   });
 }
 
-test("a service's token and a page's session are fetched once", async (t) => {
+test("a shared token and a page's session are fetched once", async (t) => {
   for (const name of ["plain", "no user", "ann"]) {
     if (name === "ann") becomePage(t);
     const token = t.mock.fn(async () => tokenOf(name));
-    const { group, who, polls } = await start(t, { token });
+    const { group, who, polls } = await start(t, { token, shareToken: name === "ann" ? undefined : true });
     const watched = () => new Promise((done) => group.watch({}, done));
     await Promise.all([watched(), watched(), who()]);
     assert.deepEqual([await who(), token.mock.callCount(), polls], [name, 1, [`${name}: 2`]]);
   }
 });
 
-test("a store that has ended doesn't stop the sharing of a token", async (t) => {
-  for (const defaultValue of [undefined, "service"]) {
-    const storage = new AsyncLocalStorage({ defaultValue });
-    const token = t.mock.fn(async () => tokenOf("plain"));
-    const { who } = await start(t, { token });
-    storage.run("ann", () => {});
-    assert.deepEqual([await who(), await who(), token.mock.callCount()], ["plain", "plain", 1]);
+test("each call of a loop over customers has that customer's token", async (t) => {
+  let customer;
+  const lookUp = () => tokenOf(customer);
+  for (const token of [lookUp, async () => lookUp()]) {
+    const { who } = await outsideAnyContext(() => start(t, { token }));
+    for (customer of ["plain", "other plain", "no user", "ann"]) assert.equal(await outsideAnyContext(who), customer);
   }
 });
 
@@ -218,6 +216,7 @@ test("a call with its own Authorization doesn't ask for a token", async (t) => {
 });
 
 test("a page changes its user", async (t) => {
+  becomePage(t);
   let user = "ann";
   const { client, group, who } = await start(t, { token: async () => tokenOf(user) });
   const [shown, hidden] = [group.live({}), group.live({})];

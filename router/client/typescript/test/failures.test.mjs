@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { Client } from "lockstep-client";
-import { collect, eventually, mock, problem, sendJson, sendLines, withoutVisitor } from "./support.mjs";
+import { collect, eventually, mock, problem, sendJson, sendLines } from "./support.mjs";
 
 /** Returns a group whose server answers each request with the next step. */
 async function scripted(t, steps, options) {
@@ -69,21 +69,18 @@ test("requests carry the deadline, trace headers and compressed bodies", async (
   assert.ok(large["request-timeout"] > 10 && large["request-timeout"] < 20);
 });
 
-test(
-  "a refused token is renewed once for all requests, and not for ever",
-  withoutVisitor(async (t) => {
-    let made = 0;
-    let valid = "Bearer t2";
-    const step = (r, { headers }) =>
-      headers.authorization === valid ? sendJson(r, committed("a")) : sendJson(r, problem("unauthenticated"), 401);
-    const { group } = await scripted(t, Array(10).fill(step), { token: async () => `t${++made}` });
-    await Promise.all([group.call("p"), group.call("p"), group.call("p")]);
-    assert.equal(made, 2);
-    valid = "none";
-    await assert.rejects(group.call("p"), { code: "unauthenticated", outcome: "not_applied" });
-    assert.equal(made, 3);
-  }),
-);
+test("a refused token is renewed once for all requests, and not for ever", async (t) => {
+  let made = 0;
+  let valid = "Bearer t2";
+  const step = (r, { headers }) =>
+    headers.authorization === valid ? sendJson(r, committed("a")) : sendJson(r, problem("unauthenticated"), 401);
+  const { group } = await scripted(t, Array(10).fill(step), { token: async () => `t${++made}`, shareToken: true });
+  await Promise.all([group.call("p"), group.call("p"), group.call("p")]);
+  assert.equal(made, 2);
+  valid = "none";
+  await assert.rejects(group.call("p"), { code: "unauthenticated", outcome: "not_applied" });
+  assert.equal(made, 3);
+});
 
 test("a call's own credentials win over the client's token, and are never renewed", async (t) => {
   let made = 0;

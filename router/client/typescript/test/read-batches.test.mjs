@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Client } from "lockstep-client";
-import { eventually, isBatch, linesOf, mock, problem, sendJson, sendLines, withoutVisitor } from "./support.mjs";
+import { eventually, isBatch, linesOf, mock, problem, sendJson, sendLines } from "./support.mjs";
 
 /** Each call has a letter as its key or procedure, and gets it back as its result. */
 const letterOf = ({ row, query, transaction }) => row?.key[0] ?? (query ?? transaction).procedure;
@@ -105,24 +105,21 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
       assert.deepEqual(senders.sort(), ["a,c Bearer own", "b,d Bearer other"]);
     });
 
-    it(
-      "a session that expires is renewed once for all reads",
-      withoutVisitor(async (t) => {
-        let made = 0;
-        const expired = (_, response) =>
-          sendLines(
-            response,
-            [0, 1].map((index) => refused(index, 401, "unauthenticated")),
-          );
-        const { row, requests } = await start(t, expired, { token: () => `t${++made}` });
-        await row("a");
-        assert.deepEqual(await results([row("b"), row("c")]), ["b", "c"]);
-        assert.deepEqual(
-          requests.map(({ headers }) => headers.authorization.slice(-2)),
-          ["t1", "t1", "t2", "t2"],
+    it("a session that expires is renewed once for all reads", async (t) => {
+      let made = 0;
+      const expired = (_, response) =>
+        sendLines(
+          response,
+          [0, 1].map((index) => refused(index, 401, "unauthenticated")),
         );
-      }),
-    );
+      const { row, requests } = await start(t, expired, { token: () => `t${++made}`, shareToken: true });
+      await row("a");
+      assert.deepEqual(await results([row("b"), row("c")]), ["b", "c"]);
+      assert.deepEqual(
+        requests.map(({ headers }) => headers.authorization.slice(-2)),
+        ["t1", "t1", "t2", "t2"],
+      );
+    });
 
     it("the reads of a lost batch go to the next server", async (t) => {
       const nodes = [await start(t, ({ socket }) => socket.destroy()), await start(t)];

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { AsyncResource } from "node:async_hooks";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -12,11 +11,6 @@ import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 
 export const root = join(import.meta.dirname, "..");
-
-const topLevel = new AsyncResource("top level");
-
-/** Lets a test run outside any AsyncLocalStorage. The test runner has one, which the client takes for a visitor's. */
-export const withoutVisitor = (body) => (t) => topLevel.runInAsyncScope(body, undefined, t);
 
 /** Runs a program that must succeed, and returns its output. */
 export async function run(program, args, options) {

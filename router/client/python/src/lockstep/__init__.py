@@ -31,6 +31,7 @@ from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
 from ._retry import Response
 from ._series import group_for
+from ._side_writes import outside_transaction
 from ._sql import AsyncSQLRows, Column, SQLResult, Statement, StatementResult
 from ._stream import AsyncStream
 from ._task import AsyncTask, Held
@@ -103,6 +104,7 @@ __all__ = [
     "decode",
     "group_for",
     "new_id",
+    "outside_transaction",
     "trace",
 ]
 

@@ -20,6 +20,7 @@ from ._core import Core, log
 from ._errors import Aborted, Contended, Problem
 from ._handlers import call, finish, refuse_unrunnable
 from ._retry import LONGEST_PAUSE, jitter
+from ._side_writes import WriteGuard
 from ._values import Key, Shape, key_parts, present
 
 if TYPE_CHECKING:
@@ -268,8 +269,12 @@ async def certify(
     made = 0
     while True:
         attempt = AsyncAttempt(group, read, deadline)
-        value: T = await call(compute, attempt)
-        await finish(core.runtime, value, attempt._draft.is_data)
+        guard = WriteGuard()
+        with guard.active():
+            value: T = await call(compute, attempt)
+            await finish(core.runtime, value, attempt._draft.is_data)
+        if guard.refusal:
+            raise guard.refusal
         attempt._draft.seal()
         attempt._draft.warn_of_iterators(value)
         made += 1
@@ -287,5 +292,6 @@ async def certify(
                 ) from conflict
             read = _after(read, conflict.revision or 0)
         else:
+            guard.release()
             return Certified(value, outcome, made)
         await core.runtime.sleep(pause)

@@ -25,6 +25,8 @@ from ._values import Duration, encode, new_id, optional_duration, parse_timestam
 File = str | os.PathLike[str]
 C = TypeVar("C", bound="BaseClient")
 
+# These routes take a POST, but change nothing.
+_READING_POST = re.compile(r"/v1/(groups/[^/]+/(query|sql|watch)|auth/session)")
 # The routes that need an id to be repeated safely. The others are idempotent.
 _RECORDED = re.compile(
     r"/v1/groups/[^/]+/(transactions|(procedures|topics|timers|schedules|later)/.+)"
@@ -192,14 +194,14 @@ class AsyncClient(BaseClient):
     async def session(
         self,
         *,
-        role: str | None = None,
+        role: str,
         user: str | None = None,
         claims: Mapping[str, Any] | None = None,
         limits: Mapping[str, int] | None = None,
         expires: str | Duration | None = None,
         timeout: Duration | None = None,
     ) -> Session:
-        """Get a short-lived token, for example for a browser. `role` narrows its rights.
+        """Get a short-lived token, for example for a browser. `role` says what it may do.
 
         `expires` is its lifetime, such as "10m", which is the default. A number is seconds.
         Roles and procedures see `user` and `claims` as caller.user and caller.claims.
@@ -238,9 +240,10 @@ class AsyncClient(BaseClient):
             raise ValueError(f"{path!r} is no path: begin with /, escape names, and use query=")
         data = body if body is None or isinstance(body, bytes) else encode(body)
         method, named = method.upper(), {k.title(): v for k, v in (headers or {}).items()}
-        write = method not in ("GET", "HEAD")
+        long = method not in ("GET", "HEAD")
+        write = long and not _READING_POST.fullmatch(path)
         request = Request(
-            method, path, query or {}, data, named, write=write, long=write, json=False
+            method, path, query or {}, data, named, write=write, long=long, json=False
         )
         if write and _RECORDED.fullmatch(path) and not (isinstance(body, Mapping) and "id" in body):
             request.id = named.setdefault("Idempotency-Key", new_id())

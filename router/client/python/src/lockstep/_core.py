@@ -36,6 +36,7 @@ from ._retry import (
 )
 from ._runtime import Runtime
 from ._settings import Settings
+from ._side_writes import refuse_side_write
 from ._values import Duration, positive
 
 T = TypeVar("T")
@@ -161,6 +162,8 @@ class Core:
 
     async def send(self, request: Request, deadline: float) -> Response:
         """Make attempts until there is an answer, a final refusal, or no time left."""
+        if request.write:
+            refuse_side_write()
         await self._compress(request)
         began = time.monotonic()
         if self._nearby.read_of(request):
@@ -182,6 +185,7 @@ class Core:
         group, body = request.group, request.body
         if not (self._settings.batches and group and body and len(body) <= MAX_DOCUMENT_BYTES):
             return await self.json(request, "status", timeout)
+        refuse_side_write()
         request.needs = "status"
         began, deadline = time.monotonic(), self.deadline(timeout)
         n, cutoff = self._first_server(request, deadline - began)

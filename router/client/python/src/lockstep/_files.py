@@ -12,6 +12,7 @@ from ._download import AsyncDownload
 from ._pinning import keeps_caller
 from ._retry import Request
 from ._retry import path as url_path
+from ._side_writes import refuse_side_write
 from ._upload import FileContent, upload
 from ._values import Duration, new_id, optional_duration
 
@@ -65,6 +66,7 @@ class AsyncFiles:
         """
         if size is not None and (not isinstance(size, int) or size < 0):
             raise ValueError(f"size is {size!r}: give the number of bytes as an int")
+        refuse_side_write()
         cancel = None
         if id is None:
             id = new_id()

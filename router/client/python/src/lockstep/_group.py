@@ -13,6 +13,7 @@ from collections.abc import (
     Sequence,
 )
 from contextlib import aclosing
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Any, TypeVar
 
@@ -76,6 +77,10 @@ STALL = 5.0
 ATTEMPTS = 50
 
 _read_path = lru_cache(maxsize=1024)(path)  # escaping is slow beside a read in a batch
+
+
+def _at(revision: int, read: Read | None) -> Read:
+    return replace(read or Read(), at_revision=revision)
 
 
 class AsyncGroup:
@@ -162,8 +167,9 @@ class AsyncGroup:
         """Run `work` as one strictly serializable SQL transaction, and commit unless it raises.
 
         If another transaction changes what it has seen, it runs again, so it must have no other
-        effects. `timeout` limits each request, and the time in which attempts begin. If `id` has
-        committed before, the error has the code already_committed.
+        effects. A write beside its tx fails with the code outside_transaction. `timeout` limits
+        each request, and the time in which attempts begin. If `id` has committed before, the error
+        has the code already_committed.
         """
         return await transaction(pinned(self)._core, self.name, work, id, timeout)
 
@@ -279,7 +285,7 @@ class AsyncGroup:
         read: Read | None = None,
         timeout: Duration | None = None,
     ) -> AsyncGenerator[Result[Any], None]:
-        """Iterate over the pages of a query's scan. `timeout` applies to each page."""
+        """Iterate over the pages of a query's scan, at one revision. `timeout` applies to each."""
         after = None
         while True:
             page = await self.query(
@@ -288,6 +294,7 @@ class AsyncGroup:
             yield page
             if not (after := page.next):
                 return
+            read = _at(page.revision, read)
 
     async def row(
         self,
@@ -348,10 +355,7 @@ class AsyncGroup:
         read: Read | None = None,
         timeout: Duration | None = None,
     ) -> AsyncGenerator[Any, None]:
-        """Iterate over the rows of all pages. `timeout` applies to each page.
-
-        Each page is read at its own revision, unless `read` has `at_revision`.
-        """
+        """Iterate over the rows of all pages, at one revision. `timeout` applies to each page."""
         after = None
         while True:
             page = await self.page(
@@ -368,6 +372,7 @@ class AsyncGroup:
                 yield row
             if not (after := page.next):
                 return
+            read = _at(page.revision, read)
 
     async def sql(
         self,

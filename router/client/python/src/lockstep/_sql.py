@@ -15,7 +15,7 @@ from ._errors import Broken, Incomplete, LockstepError, Problem, excerpt, proble
 from ._http import Connection, parse_object
 from ._retry import NDJSON, Request, path
 from ._text_types import FIELD, T
-from ._values import Duration, encode, present
+from ._values import Duration, encode, present, total_nanoseconds
 
 Params = Sequence[Any] | Mapping[str, Any]
 
@@ -135,7 +135,7 @@ async def send_statement(request: Request, send: Callable[[Request], Awaitable[T
 
 def _param(value: Any) -> Any:
     # In SQL, a duration is a number of nanoseconds.
-    return value // timedelta(microseconds=1) * 1000 if isinstance(value, timedelta) else value
+    return total_nanoseconds(value) if isinstance(value, timedelta) else value
 
 
 def _columns(head: Mapping[str, Any]) -> list[Column]:

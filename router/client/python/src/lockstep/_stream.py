@@ -19,6 +19,7 @@ from ._http import GZIP, Connection, chunk, parse_object
 from ._ledger import Ledger, Line
 from ._retry import NDJSON, Failure, Request, path
 from ._runtime import Job, Monitor
+from ._side_writes import refuse_side_write
 from ._text_types import all_nodes_accept, with_types
 from ._values import Duration, encode, new_id, positive
 
@@ -77,6 +78,7 @@ class AsyncStream:
 
     async def send(self, document: Document) -> str:
         """Send a transaction and return its id. Wait while `window` answers are not received."""
+        refuse_side_write()
         document = identified(document, f"{self._prefix}-{next(self._numbers)}")
         id: str = document["id"]
         if (typed := with_types(document)) is not document:

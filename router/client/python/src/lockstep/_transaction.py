@@ -22,7 +22,9 @@ from ._core import Core
 from ._errors import Aborted, Contended, LockstepError, Problem, problem_from
 from ._handlers import complete, refuse_unrunnable
 from ._retry import Request, path
+from ._side_writes import WriteGuard
 from ._sql import Params, Statement, StatementResult, statement_result, transaction_of
+from ._unhandled import Failed
 from ._values import Duration, encode, new_id, present
 
 T = TypeVar("T")
@@ -160,6 +162,8 @@ class AsyncTx:
         # These have the blocks of each statement that is missing, unless one of them is undone.
         self._unawaited: list[tuple[_Part, ...]] = []  # it has outlasted its function or its block
         self._cancelled: list[tuple[_Part, ...]] = []
+        self._failures: list[tuple[Failed, tuple[_Part, ...]]] = []  # each with its blocks
+        self._guard = WriteGuard()
         vars(self)["sql"] = _Noted(type(self).sql, self)
         vars(self)["execute"] = _Noted(type(self).execute, self)
 
@@ -169,6 +173,13 @@ class AsyncTx:
 
     async def execute(self, statements: Sequence[Statement]) -> list[StatementResult]:
         """Run several statements in one round trip. If one fails, none has an effect."""
+        try:
+            return await self._execute(statements)
+        except Exception as error:
+            self._failures.append((Failed(error), _parts.get()))
+            raise
+
+    async def _execute(self, statements: Sequence[Statement]) -> list[StatementResult]:
         added = [encode(one) for one in transaction_of(statements)["statements"]]
         if self._ended:
             self._unawaited.append(_parts.get())
@@ -286,6 +297,17 @@ class AsyncTx:
                 "await every statement, and every task or thread that runs one"
             )
 
+    def _check_handled(self) -> None:
+        """Prevent the commit if a write was refused, or a statement has failed unseen."""
+        self._broken = self._broken or self._guard.refusal
+        for failed, parts in self._failures:
+            if not self._broken and not _is_undone(parts) and failed.is_unhandled():
+                self._broken = RuntimeError(
+                    "a statement has failed, and nothing has caught that: await every statement "
+                    f"and task, and ask every thread for its result ({failed.error})"
+                )
+                self._broken.__cause__ = failed.error
+
     async def _commit(self) -> Outcome[Any]:
         members = {"ticket": self._ticket, "attempt": self._name}
         return await self._sender.end(members, self._statements)
@@ -303,7 +325,8 @@ class _Attempts(Generic[T]):
         self._sender = sender
         self._work = work
         self._has_own_id = has_own_id
-        self._in_flight: dict[str, T] = {}  # the values of attempts whose commits may still arrive
+        # The attempts whose commits may still arrive, by their names.
+        self._in_flight: dict[str, tuple[T, WriteGuard]] = {}
         self._is_unanswered = False  # the last error is that a commit got no answer in time
 
     async def next(self) -> Finished[T]:
@@ -311,7 +334,8 @@ class _Attempts(Generic[T]):
         self.may_rerun = False
         tx = AsyncTx(self._sender)
         try:
-            value = await complete(self._sender.core.runtime, self._work, tx)
+            with tx._guard.active():
+                value = await complete(self._sender.core.runtime, self._work, tx)
         except Exception:
             await tx._end()
             if not isinstance(tx._broken, LockstepError):  # only those say more than this error
@@ -320,6 +344,7 @@ class _Attempts(Generic[T]):
             tx._broken = RuntimeError("a nested block is still running: await it in the function")
         await tx._end()
         await tx._check_awaited()
+        tx._check_handled()
         if tx._recorded:
             return self._finish(tx._recorded)
         if tx._broken:  # it counts even if the function has caught it
@@ -327,10 +352,11 @@ class _Attempts(Generic[T]):
             raise tx._broken
         if any(effect.writes for effect in tx._effects) or self._has_own_id or self._in_flight:
             return await self._commit(tx, value)
+        tx._guard.release()
         return Finished(value, None, self.count)
 
     async def _commit(self, tx: AsyncTx, value: T) -> Finished[T]:
-        self._in_flight[tx._name] = value
+        self._in_flight[tx._name] = value, tx._guard
         try:
             outcome = await tx._commit()
         except LockstepError as error:
@@ -350,7 +376,9 @@ class _Attempts(Generic[T]):
         name = outcome.result.get("attempt") if isinstance(outcome.result, dict) else None
         if name not in ours:
             raise _already_committed(outcome)
-        return Finished(ours[name], outcome, self.count)
+        value, guard = ours[name]
+        guard.release()
+        return Finished(value, outcome, self.count)
 
     async def settle(self, failure: Exception) -> Finished[T]:
         """End a failed function. A rollback competes for the id with commits that may arrive."""

@@ -13,6 +13,8 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Any, TypeAlias
 
+from ._exact_times import nanoseconds_of, with_nanoseconds
+
 Shape: TypeAlias = str | Mapping[str, Any]
 """A scalar's name, {"list": shape}, {"map": shape} or {"fields": {name: shape}}."""
 
@@ -48,11 +50,25 @@ def positive(name: str, duration: Duration) -> float:
     return seconds(duration)
 
 
+def total_nanoseconds(duration: timedelta) -> int:
+    return duration // _MICROSECOND * 1000 + nanoseconds_of(duration)
+
+
 def duration_text(duration: Duration) -> str:
     exact = duration if isinstance(duration, timedelta) else timedelta(seconds=duration)
-    whole, micros = divmod(abs(exact) // _MICROSECOND, 10**6)
-    sign = "-" if exact < timedelta() else ""
-    return f"{sign}{whole}.{micros:06}".rstrip("0").rstrip(".") + "s"
+    total = total_nanoseconds(exact)
+    whole, nanos = divmod(abs(total), 10**9)
+    sign = "-" if total < 0 else ""
+    return f"{sign}{whole}.{nanos:09}".rstrip("0").rstrip(".") + "s"
+
+
+def _timestamp_text(value: datetime) -> str:
+    if value.utcoffset() is None:
+        raise ValueError(f"{value!r} has no time zone: add one, such as tzinfo=timezone.utc")
+    utc = value.astimezone(timezone.utc)
+    if nanos := nanoseconds_of(value):
+        return utc.isoformat(timespec="microseconds").replace("+00:00", f"{nanos:03}Z")
+    return utc.isoformat().replace("+00:00", "Z")
 
 
 def optional_duration(duration: Duration | None) -> str | None:
@@ -74,9 +90,7 @@ def _plain(value: object) -> Any:
     if isinstance(value, bytes | bytearray | memoryview):
         return base64.b64encode(value).decode()
     if isinstance(value, datetime):
-        if value.utcoffset() is None:
-            raise ValueError(f"{value!r} has no time zone: add one, such as tzinfo=timezone.utc")
-        return value.astimezone(timezone.utc).isoformat().replace("+00:00", "Z")
+        return _timestamp_text(value)
     if isinstance(value, date):
         return value.isoformat()
     if isinstance(value, Decimal):
@@ -135,14 +149,16 @@ def parse_timestamp(text: str) -> datetime:
     if not match:
         raise ValueError(f"{text!r} is not a timestamp")
     whole, fraction, zone = match.groups("")
-    return datetime.fromisoformat(f"{whole}.{fraction[:6]:0<6}{zone.replace('Z', '+00:00')}")
+    cut = datetime.fromisoformat(f"{whole}.{fraction[:6]:0<6}{zone.replace('Z', '+00:00')}")
+    return with_nanoseconds(cut, int(f"{fraction[6:9]:0<3}"))
 
 
 def parse_duration(text: str) -> timedelta:
     if not re.fullmatch(f"-?(?:{_DURATION_PART})+", text):
         raise ValueError(f"{text!r} is not a duration")
     nanos = sum(Fraction(n) * _NANOSECONDS[unit] for n, unit in re.findall(_DURATION_PART, text))
-    return _MICROSECOND * (nanos // 1000) * (-1 if text.startswith("-") else 1)
+    micros, rest = divmod(-int(nanos) if text.startswith("-") else int(nanos), 1000)
+    return with_nanoseconds(_MICROSECOND * micros, rest)
 
 
 # For each scalar: the types that JSON may have, and the conversion.
@@ -165,8 +181,8 @@ _OWN_SHAPES = {str: "string", int: "int", bool: "bool", float: "double"}
 def decode(shape: Shape, value: Any) -> Any:
     """Convert a value of an answer to int, float, Decimal, bytes, date, datetime and timedelta.
 
-    None passes through any shape, and so do fields that the shape doesn't name. Times are cut to
-    microseconds. A value that doesn't fit raises ValueError.
+    None passes through any shape, and so do fields that the shape doesn't name. Times keep their
+    nanoseconds. A value that doesn't fit raises ValueError.
     """
     return _decode(shape, value, "value")
 

@@ -33,7 +33,7 @@ export default {
       sessions.push(await client.session({ role: "reader", expires: sessions.length ? 60_000 : 2000 }));
       return sessions.at(-1).token;
     };
-    const shop = connect({ token }).group("shop");
+    const shop = connect({ token, shareToken: true }).group("shop");
     await assert.rejects(shop.call("record", { key: "never" }), { code: "forbidden", outcome: "not_applied" });
     await eventually(
       "a second session",

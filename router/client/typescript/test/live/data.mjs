@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { decimal } from "lockstep-client";
+import { decimal, outsideTransaction } from "lockstep-client";
 import { collect } from "../support.mjs";
 import { relay } from "./cluster.mjs";
 
@@ -131,7 +131,7 @@ export default {
     assert.equal((await shop.row("counters", "c")).n, 6);
     const overtaken = async (attempt) => {
       await count(attempt);
-      await shop.certify(count);
+      await outsideTransaction(() => shop.certify(count));
     };
     await assert.rejects(shop.certify(overtaken, { attempts: 2 }), { code: "contended", outcome: "not_applied" });
     assert.equal((await shop.row("counters", "c")).n, 8);
@@ -171,8 +171,8 @@ export default {
 
   async "refusals speak of the call, not of the request"(_, { client, shop }) {
     await assert.rejects(shop.row("values", 1), /2 columns and 1 were given: give an array[^=]*$/);
-    await assert.rejects(client.session({ expires: 600 }), /600 was read as milliseconds/);
-    assert.ok((await client.session({ expires: "10m" })).token);
+    await assert.rejects(client.session({ role: "reader", expires: 600 }), /600 was read as milliseconds/);
+    assert.ok((await client.session({ role: "reader", expires: "10m" })).token);
   },
 
   async "the feed misses and repeats nothing when its connection breaks"(t, { shop, connect, port }) {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
-import { eq, inArray, relations, sql, TransactionRollbackError } from "drizzle-orm";
+import { eq, inArray, max, relations, sql, TransactionRollbackError } from "drizzle-orm";
 import { blob, integer, numeric, real, sqliteTable, text } from "drizzle-orm/sqlite-core";
+import { outsideTransaction } from "lockstep-client";
 import { drizzle, timestamp } from "lockstep-client/drizzle";
 import { root, run } from "../support.mjs";
 import { relay } from "./cluster.mjs";
@@ -103,13 +104,13 @@ export default {
     assert.deepEqual(nested, [{ ...owner, things: [{ ...thing, by: owner }] }]);
   },
 
-  async "Drizzle nests the result of a JSON function as a document"(_, { shop }) {
+  async "Drizzle nests the result of a JSON function as text, as at the top"(_, { shop }) {
     const db = drizzle(shop, { schema });
     const { id } = await db.insert(owners).values({ name: "extra" }).returning().get();
     await db.insert(things).values({ owner: id, big: values.big });
     const extras = { pair: sql`json_array('a', big)`.as("pair") };
     const found = await db.query.owners.findFirst({ where: named("extra"), with: { things: { columns: {}, extras } } });
-    assert.deepEqual(found.things, [{ pair: ["a", values.big] }]);
+    assert.deepEqual(found.things, [{ pair: `["a",${values.big}]` }]);
   },
 
   async "Drizzle's reads stay out of the log, and see its writes"(t, { client }) {
@@ -182,7 +183,8 @@ export default {
     const seen = [];
     await drizzle(shop, { cache }).transaction(async (tx) => {
       const { visits } = await tx.select().from(owners).where(named("busy")).get();
-      if (seen.push(visits) === 1) await other.update(owners).set({ visits: 10 }).where(named("busy"));
+      const rival = () => other.update(owners).set({ visits: 10 }).where(named("busy"));
+      if (seen.push(visits) === 1) await outsideTransaction(rival);
       await tx
         .update(owners)
         .set({ visits: visits + 1 })
@@ -192,6 +194,67 @@ export default {
     assert.deepEqual(seen, [0, 10]);
     assert.deepEqual(new Set(heard), new Set(["owners"]));
     assert.equal((await other.select().from(owners).where(named("busy")).get()).visits, 11);
+  },
+
+  async "Drizzle's cache hears of every kind of write after its commit"(_, { shop }) {
+    const kept = new Map();
+    let expected = 0;
+    const cache = {
+      strategy: () => "all",
+      get: async (key) => kept.get(key),
+      put: async (key, rows) => void kept.set(key, rows),
+      onMutate: async ({ tables, tags }) => {
+        const hasCommitted = (await visitsIn(drizzle(shop))) === expected;
+        if (hasCommitted && (String(tables) === "owners" || tags === "visits")) kept.clear();
+      },
+    };
+    const db = drizzle(shop, { cache });
+    const visitsIn = async (db) => (await db.select().from(owners).where(named("cached")))[0]?.visits;
+    const built = (db) => db.update(owners).set({ visits: sql`visits + 1` }).where(named("cached"));
+    const raw = (db) => db.run(sql`/* insert */ update owners set visits = visits + 1 where name = 'cached'`);
+    const invalidating = async (tx) => {
+      await outsideTransaction(() => built(drizzle(shop)));
+      await tx.$cache.invalidate({ tags: "visits" });
+    };
+    const writes = [
+      () => db.insert(owners).values({ name: "cached" }),
+      () => built(db),
+      () => raw(db),
+      () => db.batch([built(db)]),
+      () => db.batch([raw(db)]),
+      () => db.transaction(built),
+      () => db.transaction((tx) => tx.transaction(raw)),
+      () => db.transaction(invalidating),
+    ];
+    await visitsIn(db);
+    for (const write of writes) {
+      await write();
+      assert.equal(await visitsIn(db), expected++, String(write));
+    }
+  },
+
+  async "a Date that Drizzle has read finds its row, until it is changed"(_, { shop }) {
+    const db = drizzle(shop, { schema });
+    const exact = "1969-12-31T23:59:59.123456789Z";
+    const owner = await db.insert(owners).values({ name: "exact" }).returning().get();
+    const written = await db
+      .insert(things)
+      .values({ owner: owner.id, at: sql`${exact}` })
+      .returning()
+      .get();
+    const nested = await db.query.owners.findFirst({ where: named("exact"), with: { things: true } });
+    const latest = await db
+      .select({ at: max(things.at) })
+      .from(things)
+      .where(eq(things.id, written.id))
+      .get();
+    for (const { at } of [written, nested.things[0], latest]) {
+      assert.deepEqual([at.getTime(), JSON.stringify(at)], [-877, `"${exact}"`]);
+      assert.equal(await db.$count(things, eq(things.at, at)), 1);
+      assert.equal(await db.$count(things, sql`at = ${at}`), 1);
+    }
+    written.at.setUTCFullYear(1970);
+    assert.equal(written.at.toISOString(), "1970-12-31T23:59:59.123Z");
   },
 
   async "Drizzle's * has one order, and SQL's times are in UTC"(t, { shop }) {

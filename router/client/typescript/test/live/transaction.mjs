@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { outsideTransaction } from "lockstep-client";
 import { relay } from "./cluster.mjs";
 
 const create = (id) => ({ sql: "insert into counters (id, n) values (?, 0)", params: [id] });
@@ -43,7 +44,7 @@ export default {
       await assert.rejects(tx.sql("select from"), { code: "invalid" });
       await assert.rejects(tx.sql("update counters set n = 9 where id = 'taken' returning n, n"), /two columns/);
       await assert.rejects(tx.nested((part) => part.execute([create("nested")]).then(() => assert.fail())));
-      if (++calls === 1) await shop.transaction(increment("taken"));
+      if (++calls === 1) await outsideTransaction(() => shop.transaction(increment("taken")));
       await tx.execute([create(`call ${calls}`)]).catch(() => {});
     });
     const left = await Promise.all(["taken", "undone", "nested", "call 1", "call 2"].map((id) => counted(shop, id)));
@@ -142,11 +143,82 @@ export default {
     assert.deepEqual(left, [undefined, undefined, undefined, 0]);
   },
 
+  async "a write beside tx is refused, and ends the function even if that catches the error"(_, { connect, shop }) {
+    const writes = {
+      execute: () => shop.execute([create("beside")]),
+      call: () => shop.call("record", { key: "beside" }),
+      transaction: () => shop.transaction((inner) => inner.execute([create("beside")])),
+      certify: () => shop.certify((attempt) => attempt.insert("counters", { id: "beside", n: 0 })),
+      stream: () => shop.stream([{ procedure: "record", params: { key: "beside" } }]).next(),
+      file: () => shop.files.put("beside", "text"),
+      message: () => shop.topic("orders").append({ value: { id: "beside", total: 1 } }),
+      "another client": () =>
+        connect()
+          .group("shop")
+          .execute([create("beside")]),
+    };
+    const refusal = { code: "outside_transaction", outcome: "not_applied", message: /outsideTransaction/ };
+    for (const [name, write] of Object.entries(writes)) {
+      const inFunction = async (tx) => {
+        await tx.execute([create("within")]);
+        await assert.rejects(write(), refusal, name);
+      };
+      const inCertify = async (attempt) => {
+        attempt.insert("counters", { id: "within", n: 0 });
+        await assert.rejects(write(), refusal, name);
+      };
+      await assert.rejects(shop.transaction(inFunction), refusal, name);
+      await assert.rejects(shop.certify(inCertify), refusal, name);
+    }
+    const left = [counted(shop, "beside"), counted(shop, "within"), shop.row("records", "beside")];
+    assert.deepEqual(await Promise.all([...left, shop.files.stat("beside")]), [undefined, undefined, null, null]);
+  },
+
+  async "reads, others' writes and the late work of the attempt that counts pass a function"(_, { client, shop }) {
+    await shop.execute([create("rival")]);
+    const [begun, rivalled, ended] = Array.from({ length: 3 }, () => Promise.withResolvers());
+    const rival = begun.promise.then(() => shop.transaction(increment("rival"))).then(rivalled.resolve);
+    const late = [];
+    await shop.transaction(async (tx) => {
+      const id = `late ${late.length}`;
+      late.push(ended.promise.then(() => shop.execute([create(id)])));
+      await increment("rival")(tx);
+      await shop.transaction((inner) => inner.sql("select 1"));
+      await client.request("POST", "/v1/groups/shop/sql", { body: { sql: "select 1" } });
+      begun.resolve();
+      await rivalled.promise;
+    });
+    await rival;
+    ended.resolve();
+    const ends = await Promise.allSettled(late);
+    assert.deepEqual(
+      ends.map(({ reason }) => reason?.code),
+      ["outside_transaction", undefined],
+    );
+    assert.equal(await counted(shop, "rival"), 2);
+  },
+
+  async "a failure that nobody has awaited ends the function, unless its part is undone"(_, { shop }) {
+    const forgetful = async (tx) => {
+      tx.sql("select from");
+      await tx.execute([create("rest")]);
+    };
+    await assert.rejects(shop.transaction(forgetful), ({ cause }) => cause.code === "invalid");
+    assert.equal(await counted(shop, "rest"), undefined);
+    await shop.transaction(async (tx) => {
+      await assert.rejects(tx.nested((part) => forgetful(part).then(() => assert.fail())));
+      const awaitedLater = tx.sql("select from");
+      await tx.execute([create("rest")]);
+      await assert.rejects(awaitedLater, { code: "invalid" });
+    });
+    assert.equal(await counted(shop, "rest"), 0);
+  },
+
   async "a function that never gets through is contended"(_, { shop }) {
     await shop.execute([create("never")]);
     const overtaken = async (tx) => {
       await increment("never")(tx);
-      await shop.transaction(increment("never"));
+      await outsideTransaction(() => shop.transaction(increment("never")));
     };
     await assert.rejects(shop.transaction(overtaken, { timeout: 3000 }), {
       code: "contended",

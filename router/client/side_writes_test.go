@@ -1,0 +1,101 @@
+package client_test
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"runtime/pprof"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"lockstep/router/client"
+)
+
+// committingClient returns a client whose node commits everything, and counts the requests.
+func committingClient(t *testing.T) (*client.Client, *atomic.Int64) {
+	requests := &atomic.Int64{}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		_, _ = io.WriteString(w, `{"id":"a","status":"committed","revision":1}`)
+	}))
+	t.Cleanup(node.Close)
+	return newClient(t, client.Config{NoBatches: true}, node.URL), requests
+}
+
+func TestAWriteBesideAFunctionIsRefusedEvenIfItsErrorIsIgnored(t *testing.T) {
+	c, requests := committingClient(t)
+	ctx := pprof.WithLabels(t.Context(), pprof.Labels("a label of the program", "x\ny"))
+	transact := func() error {
+		_, err := c.Transact(ctx, "g", []byte(`{}`), "")
+		return err
+	}
+	for name, write := range map[string]func() error{
+		"a transaction": transact,
+		"in a goroutine": func() error {
+			done := make(chan error)
+			go func() { done <- transact() }()
+			return <-done
+		},
+		"after an inner function": func() error {
+			_, _ = client.InTransaction(ctx, c, "g", "", func(*client.Tx) (int, error) { return 0, nil })
+			return transact()
+		},
+		"after OutsideTransaction": func() error {
+			client.OutsideTransaction(func() {})
+			return transact()
+		},
+		"a file": func() error {
+			_, err := c.Files("g").Put(ctx, "a", strings.NewReader("text"), client.PutFileOptions{})
+			return err
+		},
+		"a stream": func() error {
+			stream := c.Stream(ctx, "g", client.StreamOptions{})
+			defer stream.Close()
+			return stream.Send([]byte(`{}`))
+		},
+	} {
+		var inFunction, inCertify error
+		_, ofFunction := client.InTransaction(ctx, c, "g", "own id", func(*client.Tx) (int, error) {
+			inFunction = write()
+			return 0, nil
+		})
+		_, ofCertify := c.Certify(ctx, "g", client.CertifyOptions{}, func(*client.Attempt) error {
+			inCertify = write()
+			return nil
+		})
+		for _, err := range []error{inFunction, ofFunction, inCertify, ofCertify} {
+			if !client.HasCode(err, "outside_transaction") {
+				t.Errorf("%s: got %v", name, err)
+			}
+		}
+	}
+	if n := requests.Load(); n != 0 {
+		t.Errorf("%d requests were sent", n)
+	}
+}
+
+func TestOtherGoroutinesWriteWhileAFunctionRuns(t *testing.T) {
+	c, requests := committingClient(t)
+	transact := func() {
+		if _, err := c.Transact(t.Context(), "g", []byte(`{}`), ""); err != nil {
+			t.Error(err)
+		}
+	}
+	begun, written := make(chan struct{}), make(chan struct{})
+	go func() {
+		<-begun
+		transact()
+		close(written)
+	}()
+	_, err := client.InTransaction(t.Context(), c, "g", "", func(*client.Tx) (int, error) {
+		close(begun)
+		<-written
+		client.OutsideTransaction(transact)
+		return 0, nil
+	})
+	transact()
+	if err != nil || requests.Load() != 3 {
+		t.Errorf("got %v after %d requests", err, requests.Load())
+	}
+}

@@ -1,0 +1,45 @@
+// A function that may run again must write only through its tx. Any other write would happen once for each attempt.
+import { contextVariable } from "./context.js";
+import { LockstepError } from "./errors.js";
+
+const present = contextVariable<WriteGuard>();
+
+/** Refuses the writes that one call of such a function makes beside its tx, also in the work that it starts. */
+export class WriteGuard {
+  /** The first refusal. It prevents the commit even if the function has caught it. */
+  refusal: LockstepError | undefined;
+  #hasCommitted = false;
+
+  run<T>(work: () => T): T {
+    return present.run(this, work);
+  }
+
+  /** This call is the one that counts, so what its timers and callbacks write from now on happens once. */
+  release(): void {
+    this.#hasCommitted = true;
+  }
+
+  refuse(): void {
+    if (this.#hasCommitted) return;
+    const detail =
+      "a function that may run again has written beside its transaction: write through its tx, " +
+      "or after it has returned; put a write that may happen several times into outsideTransaction(() => …)";
+    const error = new LockstepError({ code: "outside_transaction", outcome: "not_applied", retryable: false, detail });
+    this.refusal ??= error;
+    throw error;
+  }
+}
+
+/** Comes before every write, in the async context of its call. */
+export function refuseSideWrite(): void {
+  present.get()?.refuse();
+}
+
+/**
+ * Lets a transaction function, or that of certify, write beside its transaction. Such writes happen in each attempt,
+ * and stay if the transaction fails.
+ */
+export function outsideTransaction<T>(work: () => T | PromiseLike<T>): Promise<T> {
+  // A query of Drizzle runs only when it is awaited, so that must happen here.
+  return present.run(undefined, async () => await work());
+}
