@@ -179,6 +179,10 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 // identify a client, whatever their name.
 const nodeUnit = "lockstep-node"
 
+// noAdminYet is the refusal of a new cluster.
+const noAdminYet = "authentication is on, and the cluster has no token yet: on a node's machine, run " +
+	"lockstep token create admin --role admin --token-file DATA/recovery.token"
+
 // Restricted reports whether the caller has only the rights of its roles. Otherwise it may do everything.
 func (rq *Request) Restricted() bool {
 	return rq.Directory != nil && rq.Directory.RestrictsToken(rq.Caller)
@@ -193,6 +197,9 @@ func authorize(rq *Request) *api.Problem {
 		return nil
 	}
 	if p := rq.method.Needs.check(rq.Caller, rq.Group); p != nil {
+		if rq.Caller == nil && len(rq.Directory.Tokens) == 0 {
+			p.Detail = noAdminYet
+		}
 		return p
 	}
 	if v := rq.viewer(); rq.Group != "" && v.strangerIn(rq.Group) && !rq.mayBeRetry() {

@@ -1685,7 +1685,7 @@ paths:
         can't issue sessions. The request is safe to repeat. It needs a caller, even while authentication is off.
         The node signs it with a key that it keeps only in memory. The catalog has the public key, so only a node's first
         session of a day writes anything.
-      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/SessionSpec'}}}}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/SessionSpec'}}}}
       responses:
         '200': {description: The session, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
         '400': {$ref: '#/components/responses/ProblemAnswer'}
@@ -1693,6 +1693,18 @@ paths:
         '403': {$ref: '#/components/responses/ProblemAnswer'}
         '409': {$ref: '#/components/responses/ProblemAnswer'}
         '503': {$ref: '#/components/responses/ProblemAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/revocations:
+    post:
+      tags: [access]
+      operationId: revokeCertificates
+      summary: Give a list of revoked certificates to all nodes
+      description: >-
+        Each node adds the list to those that it has, and closes the connections that use one of its certificates.
+        A node that doesn't confirm it gets it from the others when it returns. The request is safe to repeat.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/RevocationList'}}}}
+      responses:
+        '200': {description: Which nodes have the list, content: {application/json: {schema: {$ref: '#/components/schemas/Revocation'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/auth/tokens:
     get:
@@ -1736,7 +1748,7 @@ paths:
     get:
       tags: [access]
       operationId: getRights
-      summary: What a caller or a role may do while authentication is on
+      summary: What a caller or a role may do
       description: It needs an admin of the whole cluster, and either `caller` or `role`.
       parameters:
         - {name: caller, in: query, description: 'The id of a token, or a name for all its tokens that have not expired', schema: {type: string}}
@@ -2886,12 +2898,30 @@ components:
         expired: {type: boolean}
         status: {type: string}
         pending: {type: array, items: {type: string}}
+    RevocationList:
+      type: object
+      required: [list]
+      properties:
+        list: {type: string, description: 'The content of ca.crl: PEM, signed by an authority of the cluster'}
+    Revocation:
+      type: object
+      required: [nodes]
+      properties:
+        nodes: {type: array, items: {$ref: '#/components/schemas/NodeRevocation'}}
+    NodeRevocation:
+      type: object
+      required: [node, confirmed]
+      properties:
+        node: {type: string}
+        confirmed: {type: boolean}
+        reason: {type: string, description: 'Why it has not confirmed'}
     SessionSpec:
       type: object
+      required: [role]
       properties:
-        role: {type: string, description: 'Limits the session to this role; by default it has all rights of the caller'}
+        role: {type: string, description: 'The only role of the session'}
         expires: {type: string, description: 'Lifetime; 10m by default, at most 12h'}
-        user: {type: string, description: 'Whom it stands for, in up to 256 bytes, unique across tenants. It needs `role`. Roles and procedures see it as `caller.user`'}
+        user: {type: string, description: 'Whom it stands for, in up to 256 bytes, unique across tenants. Roles and procedures see it as `caller.user`'}
         claims: {type: object, additionalProperties: true, description: 'Up to 1 KiB about the user, without nulls and empty texts: `caller.claims`. A retry needs equal claims'}
         limits: {$ref: '#/components/schemas/UserLimits'}
         inspect: {type: boolean, description: 'For admins: it only reads and makes dry runs as the user, and each request is audited'}

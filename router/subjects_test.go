@@ -10,6 +10,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/internal/callroutes"
 	"lockstep/router/internal/calls"
+	"lockstep/router/internal/certroutes"
 	"lockstep/router/internal/clusterroutes"
 	"lockstep/router/internal/erasureroutes"
 	"lockstep/router/internal/moveroutes"
@@ -37,7 +38,7 @@ func subjectRoutes(cluster *router.FakeCluster) []router.Route {
 	noCalls := func(context.Context, string, bool) []calls.Report { return nil }
 	return slices.Concat(admin.Routes(services), topics.Routes(), timers.Routes(), callroutes.Routes(noCalls),
 		clusterroutes.Routes(struct{ clusterroutes.Logs }{}, partly), moveroutes.Routes(struct{ moveroutes.Mover }{}),
-		erasureroutes.Routes(struct{ erasureroutes.Eraser }{}))
+		erasureroutes.Routes(struct{ erasureroutes.Eraser }{}), certroutes.Routes(struct{ certroutes.Revoker }{}))
 }
 
 func TestMain(m *testing.M) {

@@ -215,6 +215,11 @@ func (c *Cluster) connect(ctx context.Context, cfg Config) (err error) {
 	if c.client, err = c.NewClient(config); err != nil {
 		return err
 	}
+	if own && c.wire != nil {
+		if err := c.openToAll(ctx); err != nil {
+			return err
+		}
+	}
 	if own {
 		if err := c.allJoined(ctx); err != nil {
 			return err

@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -66,6 +68,46 @@ func (c *Cluster) certify(name, address string) ([]string, error) {
 		err = pair.Write(c.certFile(name), c.keyFile(name), false)
 	}
 	return []string{"--cacert", c.certFile("ca"), "--cert", c.certFile(name), "--key", c.keyFile(name)}, err
+}
+
+// openToAll turns authentication off. Nodes in network namespaces have turned it on, because their addresses aren't loopback.
+func (c *Cluster) openToAll(ctx context.Context) error {
+	first := c.nodes[0]
+	err := await.Until(ctx, "authentication is off", func(ctx context.Context) error {
+		var token string
+		err := c.launcher.Do(func() (err error) { // only the launcher sees a small disk
+			token, err = client.TokenOf("", filepath.Join(first.dir, "recovery.token"), os.Getenv)
+			return err
+		})
+		if err = cmp.Or(c.Fault(), err); err != nil {
+			return err
+		}
+		owner, err := client.New(client.Config{Servers: []string{first.HTTP}, Token: token, TLS: c.tls, DialPatience: -1})
+		if err != nil {
+			return err
+		}
+		defer owner.Close()
+		_, err = owner.RequireCallers(ctx, false)
+		return err
+	})
+	for _, n := range c.nodes {
+		if err == nil {
+			err = c.awaitOpen(ctx, n)
+		}
+	}
+	return err
+}
+
+func (c *Cluster) awaitOpen(ctx context.Context, n *Node) error {
+	one, err := c.ClientOf(n.HTTP)
+	if err != nil {
+		return err
+	}
+	defer one.Close()
+	return await.Until(ctx, n.Name+" needs no token", func(ctx context.Context) error {
+		_, err := one.Status(ctx)
+		return cmp.Or(c.Fault(), err)
+	})
 }
 
 // requireCallers creates an admin's token, which this client then uses, and turns authentication

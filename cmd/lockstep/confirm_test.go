@@ -167,7 +167,7 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 // destructiveNames are the names of destructive commands.
 var destructiveNames = []string{"delete", "remove", "revoke", "recover", "apply GROUP"}
 
-// localCommands have such a name but change only a local file.
+// localCommands have such a name, but need the authority's key, and a new certificate undoes them.
 var localCommands = []string{"lockstep cert revoke"}
 
 func TestDestructiveCommandsAskFirst(t *testing.T) {

@@ -269,12 +269,8 @@ func TestSlowTheComposeFile(t *testing.T) {
 			for _, name := range names {
 				create(name, false)
 			}
-			for _, name := range names {
-				_, health := service(name)
-				e.exec(name, health[1:]...)
-			}
 		case "exec":
-			if out := e.exec(line[3], line[4:]...); slices.Contains(line, "auth") {
+			if out := e.exec(line[3], line[4:]...); slices.Contains(line, "init") {
 				token = strings.TrimSpace(out)
 			}
 		case "cp":
@@ -283,6 +279,10 @@ func TestSlowTheComposeFile(t *testing.T) {
 		default:
 			t.Fatalf("the test doesn't know %s", line)
 		}
+	}
+	for _, name := range names {
+		_, health := service(name)
+		e.exec(name, health[1:]...)
 	}
 	e.exec("n1", "test", "!", "-e", "/certs/ca.key")
 	e.survives(names, token, create, func() { e.check(os.RemoveAll(e.volume("n1", imageUser))) })
@@ -428,13 +428,14 @@ func TestSlowTheKubernetesFiles(t *testing.T) {
 			for _, name := range names {
 				create(name, false)
 			}
+		case "wait": // create has started the process
 		case "rollout":
 			probe := pod.Containers[0].Ready.Get
 			for _, name := range names {
 				e.exec(name, "curl", "--fail", "--cacert", "/certs/ca.crt", strings.ToLower(probe.Scheme)+"://"+e.running[name].names[1]+":7400"+probe.Path)
 			}
 		case "exec":
-			if out := e.exec(line[2], line[4:]...); slices.Contains(line, "auth") {
+			if out := e.exec(line[2], line[4:]...); slices.Contains(line, "init") {
 				token = strings.TrimSpace(out)
 			}
 		default:

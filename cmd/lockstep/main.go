@@ -75,6 +75,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 		}
 		if c.Name() == "cluster" {
 			c.AddCommand(backup.ClusterCommands(a)...)
+			c.AddCommand(access.ClusterInit(a))
 		}
 	}
 	acceptUnits(root)

@@ -31,6 +31,9 @@ func TestPackagesStartNodes(t *testing.T) {
 	if err != nil || cfg.Node.ShutdownDelay != 5*time.Second {
 		t.Errorf("the example for systemd has a shutdown delay of %v: %v", cfg.Node.ShutdownDelay, err)
 	}
+	if n := cfg.Node; n.Bootstrap || !strings.HasPrefix(n.BackupDir, "s3://") {
+		t.Errorf("the example for systemd has bootstrap = %v, and backs up to %s, which must be shared", n.Bootstrap, n.BackupDir)
+	}
 	if !bytes.Contains(unit, []byte("\nOOMPolicy=continue\n")) {
 		t.Error("systemd stops the node if a task's program runs out of memory")
 	}
@@ -43,6 +46,9 @@ func TestPackagesStartNodes(t *testing.T) {
 		Services map[string]struct{ Command []string }
 	}
 	withDefaults := regexp.MustCompile(`\$\{\w+:-(\w*)\}`).ReplaceAll(readFile(t, "../packaging/compose.yaml"), []byte("$1"))
+	if bytes.Contains(bytes.ToLower(withDefaults), []byte("bootstrap")) {
+		t.Error("containers that have lost their volumes would start an empty cluster")
+	}
 	if err := yaml.Unmarshal(withDefaults, &compose); err != nil {
 		t.Fatal(err)
 	}
@@ -66,14 +72,14 @@ func parsedServe(t *testing.T, line []string) *cobra.Command {
 	return serve
 }
 
-// The pods' script writes valid configurations that start one cluster together.
+// The pods' script writes valid configurations that wait for cluster init.
 func TestPodsConfigureThemselves(t *testing.T) {
 	script, pod := manifests(t)
 	parsedServe(t, pod.Containers[0].Args)
 	if pod.EnableServiceLinks == nil || *pod.EnableServiceLinks {
 		t.Error("pods get variables LOCKSTEP_HTTP_…, which nodes warn of")
 	}
-	for name, begins := range map[string]bool{"lockstep-2": true, "lockstep-3": false} { // lockstep-3 was added by scaling up
+	for name, listed := range map[string]bool{"lockstep-2": true, "lockstep-3": false} { // lockstep-3 was added by scaling up
 		file := filepath.Join(t.TempDir(), "lockstep.yaml")
 		lost := tempFile(t, "replace", "lockstep-20 lockstep-3")
 		sh := exec.Command("sh", "-c", strings.NewReplacer("/start/lockstep.yaml", file, "/scripts/replace", lost, "/scripts/backup", os.DevNull).Replace(script))
@@ -88,7 +94,7 @@ func TestPodsConfigureThemselves(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := cfg.Node; n.Name != name || n.Bootstrap != begins || len(n.Join) != 3 || slices.Contains(n.Join, n.Raft) != begins {
+		if n := cfg.Node; n.Name != name || n.Bootstrap || len(n.Join) != 3 || slices.Contains(n.Join, n.Raft) != listed {
 			t.Errorf("name %s, raft %s, bootstrap %v, join %s", n.Name, n.Raft, n.Bootstrap, n.Join)
 		} else if n.Replace != (name == "lockstep-3") {
 			t.Errorf("%s has replace = %v", name, n.Replace)

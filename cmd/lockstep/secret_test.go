@@ -85,17 +85,22 @@ func TestBackupKeyNeverOverwrites(t *testing.T) {
 	}
 }
 
-// The shell sets the permissions of a redirected file, so the command can only warn.
-func TestReadableSecretFileWarns(t *testing.T) {
-	for mode, warns := range map[fs.FileMode]bool{0o644: true, 0o600: false} {
+// The shell creates a redirected file with the usual permissions.
+func TestARedirectedSecretIsPrivate(t *testing.T) {
+	for _, mode := range []fs.FileMode{0o644, 0o600} {
 		f, err := os.OpenFile(filepath.Join(t.TempDir(), "key"), os.O_CREATE|os.O_WRONLY, mode)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer f.Close()
 		var errs bytes.Buffer
-		if code := execute([]string{"backup", "key"}, nil, f, &errs); code != cli.ExitDone || strings.Contains(errs.String(), "other users can read") != warns {
-			t.Errorf("%v: exit code %d: %q", mode, code, &errs)
+		code := execute([]string{"backup", "key"}, nil, f, &errs)
+		info, err := f.Stat()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if code != cli.ExitDone || info.Mode().Perm() != 0o600 {
+			t.Errorf("%v became %v: exit code %d: %q", mode, info.Mode(), code, &errs)
 		}
 	}
 }

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/cert"
@@ -229,4 +232,67 @@ func (c *secureCluster) load(cl *client.Client) (progress func(when string)) {
 			}
 		}
 	}
+}
+
+// No node has the setting crl, and none can read the authority's folder.
+func TestSlowCertRevokeReachesEveryNode(t *testing.T) {
+	t.Parallel()
+	c := newSecureCluster(t)
+	must(t, "cert", "ca", "--dir", c.file("one"))
+	c.put("ca.crt", "one/ca.crt")
+	nodes := []string{"n1", "n2", "n3"}
+	for _, name := range nodes {
+		c.issue("one", "node", name)
+		c.start(name)
+	}
+	for _, name := range []string{"alice", "bob", "carol", "admin"} {
+		c.issue("one", "client", name)
+	}
+	c.ready(c.client("ca.crt"), nodes...)
+	wait.Until(t, "the catalog outlasts the loss of a node", func() (string, bool) {
+		_, out, _ := c.as("admin", "status", "-o", "json")
+		var status api.ClusterStatus
+		return out, json.Unmarshal([]byte(out), &status) == nil && len(status.Catalog.Voters) == len(nodes)
+	})
+	isAccepted := func(client, node string) bool {
+		code, _, _ := outcome(t, append([]string{"auth", "status", "--server", c.http[node], "--timeout", "2s"}, c.trust(client)...)...)
+		return code == 0
+	}
+	awaitRefusal := func(client, node string) {
+		t.Helper()
+		wait.Until(t, node+" refuses only "+client, func() (string, bool) {
+			return c.nodes[node].errs.String(), !isAccepted(client, node) && isAccepted("admin", node)
+		})
+	}
+
+	if code, out, errs := c.as("admin", "cert", "revoke", "alice", "--dir", c.file("one")); code != 0 || strings.Count(out, ", n") != 2 {
+		t.Fatalf("with all nodes: %d %s %s", code, out, errs)
+	}
+	for _, name := range nodes {
+		if isAccepted("alice", name) {
+			t.Errorf("%s has confirmed the list, and accepts alice", name)
+		}
+	}
+
+	c.nodes["n3"].end(syscall.SIGTERM)
+	code, _, errs := c.as("admin", "cert", "revoke", "bob", "--dir", c.file("one"))
+	if code == 0 || !strings.Contains(errs, "n3 has not confirmed") {
+		t.Errorf("while n3 is away: %d %s", code, errs)
+	}
+	c.start("n3")
+	awaitRefusal("bob", "n3")
+
+	// A file beside ca.crt works too, and its loss changes nothing.
+	must(t, "cert", "revoke", "carol", "--dir", c.file("one"), "--local")
+	c.put("ca.crl", "one/ca.crl")
+	wait.Until(t, "n1 has kept the list", func() (string, bool) {
+		out := must(t, "cert", "show", c.file("n1/revoked.crl"))
+		return out, strings.Contains(out, "3 certificates")
+	})
+	if err := os.Remove(c.file("ca.crl")); err != nil {
+		t.Fatal(err)
+	}
+	c.nodes["n1"].end(syscall.SIGTERM)
+	c.start("n1")
+	awaitRefusal("carol", "n1")
 }

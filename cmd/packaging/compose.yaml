@@ -1,21 +1,21 @@
-# Three nodes with a volume each, TLS and continuous backups. In this folder:
+# Three nodes with a volume each, TLS, authentication and continuous backups. In this folder:
 #
 #   docker compose build n1
 #   docker compose run --rm authority cert ca --dir /authority
 #   for n in n1 n2 n3; do docker compose run --rm authority cert node $n --host $n --dir /authority --out /certs; done
-#   docker compose up --detach --wait
-#   docker compose exec n1 lockstep auth enable
+#   docker compose up --detach
+#   docker compose exec n1 lockstep cluster init
 #   docker compose exec n1 lockstep status --token-file /data/recovery.token
 #   docker compose cp n1:/certs/ca.crt .
 #
-# Until auth enable, the cluster is open: whoever reaches it may do everything.
-# Keep the admin token. Clients use it and ca.crt at any node: https://127.0.0.1:7400, 7401 and 7402.
+# Keep the admin token that cluster init prints. Clients use it and ca.crt at any node:
+# https://127.0.0.1:7400, 7401 and 7402.
 #
 # A node that has lost its volume neither starts nor creates a second cluster. This lets it rejoin:
 #
 #   REPLACE_N1=true docker compose up --detach --wait n1
 #
-# If all nodes are lost, lockstep cluster restore reads the backups into new ones: see router/docs/backups.md.
+# If all nodes are lost, run cluster init again, and then lockstep cluster restore: see router/docs/backups.md.
 name: lockstep
 x-node: &node
   image: lockstep
@@ -23,8 +23,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 45s
   environment:
-    LOCKSTEP_BOOTSTRAP: 'true' # together, once all three have said that they belong to no cluster
-    LOCKSTEP_JOIN: n1:7500,n2:7500,n3:7500
+    LOCKSTEP_JOIN: n1:7500,n2:7500,n3:7500 # new nodes wait for cluster init
     LOCKSTEP_HTTP_LISTEN: ':7400' # a recreated container has another address
     LOCKSTEP_RAFT_LISTEN: ':7500'
     LOCKSTEP_CACERT: /certs/ca.crt

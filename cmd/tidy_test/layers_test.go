@@ -117,6 +117,7 @@ var layers = []string{
 	"router/node/plan",
 	"router/routes/...",
 	"router/internal/callroutes",
+	"router/internal/certroutes",
 	"router/internal/clusterroutes",
 	"router/internal/erasureroutes",
 	"router/internal/moveroutes",

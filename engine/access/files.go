@@ -26,7 +26,7 @@ func VersionsRefusal(caller string) string {
 
 // Reserves reports whether a path or prefix is below Versions, and the caller is no admin.
 func (j *Judge) Reserves(who Who, path string) bool {
-	return j.guards && j.table.On && strings.HasPrefix(path, Versions) && !slices.Contains(j.table.RolesOf(who), Admin)
+	return j.guards && j.table.Restricts(who) && strings.HasPrefix(path, Versions) && !slices.Contains(j.table.RolesOf(who), Admin)
 }
 
 // reserved reports whether a request changes a file that Reserves covers. Only operations use files.

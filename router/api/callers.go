@@ -108,7 +108,7 @@ type CallersResult struct {
 
 // SessionSpec is a request for a session token.
 type SessionSpec struct {
-	Role    string `json:"role,omitempty"`    // required
+	Role    string `json:"role"`              // required
 	Expires string `json:"expires,omitempty"` // a duration
 
 	User    *string          `json:"user,omitempty"`

@@ -82,7 +82,7 @@ func CheckConfig(ctx context.Context, cfg *config.Config) *Findings {
 }
 
 func checkCertificates(c *config.Config, f *Findings) {
-	loaded, err := certs.Open(&c.Security, c.Name)
+	loaded, err := certs.Open(&c.Security, c.Name, c.Data)
 	f.wrong(err)
 	if err != nil || loaded.Nodes == nil {
 		return

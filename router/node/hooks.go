@@ -123,7 +123,9 @@ func (n hooks) Charge(t *callers.Token, cost uint64) {
 // CertificatesReplaced closes the connections that the new certificates no longer allow.
 func (n hooks) CertificatesReplaced() {
 	n.peers.Recheck()
-	n.server.Recheck()
+	if front := n.front.Load(); front != nil { // another node may send a list while this one starts
+		front.Recheck()
+	}
 }
 
 // The remaining hooks pass a call on to the part that documents it.

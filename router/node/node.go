@@ -84,7 +84,7 @@ func startWith(ctx context.Context, cfg Config, subjects func(*Node) subject.Lis
 }
 
 func (n *Node) start(ctx context.Context, cfg Config, subjects func(*Node) subject.List) (err error) {
-	if n.certificates, err = certs.Open(&cfg.Security, cfg.Name); err != nil {
+	if n.certificates, err = certs.Open(&cfg.Security, cfg.Name, cfg.Data); err != nil {
 		return err // not final: another service may deliver or renew the files
 	}
 	n.check = selfcheck.New(cfg, n.certificates.Nodes, Final)

@@ -73,8 +73,8 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	if err := c.Wrong(); err != nil {
 		t.Error(err)
 	}
-	// A healthy group without PostgreSQL refuses these. Package router checks their types against the description.
-	if refused := []string{"continueClusterRestore", "failOver", "forkSetAside", "listLostTransactions", "planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy", "verifyMirror"}; !slices.Equal(c.Unseen(), refused) {
+	// A healthy group without PostgreSQL and TLS refuses these. Package router checks their types against the description.
+	if refused := []string{"continueClusterRestore", "failOver", "forkSetAside", "listLostTransactions", "planRecovery", "recoverGroup", "repairPart", "revokeCertificates", "skipTransaction", "trustCopy", "verifyMirror"}; !slices.Equal(c.Unseen(), refused) {
 		t.Errorf("never succeeded: %v; want only %v", c.Unseen(), refused)
 	}
 }

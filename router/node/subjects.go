@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/router/node/across"
+	"lockstep/router/node/certs"
 	"lockstep/router/node/due"
 	"lockstep/router/node/internal/erasure"
 	"lockstep/router/node/internal/salvage"
@@ -45,6 +46,7 @@ func (n *Node) listSubjects() subject.List {
 			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Former: n.reconciler,
 		}),
 		n.authority.RoleSubject(),
+		n.certs.Subject(certs.Cluster{Catalog: n.catalog, Monitor: n.monitor, Remote: n.remote}),
 	)
 }
 

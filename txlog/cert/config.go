@@ -54,7 +54,7 @@ func (h *Held) checkNode(s tls.ConnectionState, use x509.ExtKeyUsage) error {
 	if err := verify(c, s.PeerCertificates[1:], h.roots, use); err != nil {
 		return fmt.Errorf("%w of %s: %w", ErrUnfit, who, err)
 	}
-	return h.revoked.check(s)
+	return h.checkRevoked(s)
 }
 
 // Receive is the handshake with a node that dials this one. TLS could refuse a certificate with only a
@@ -73,7 +73,7 @@ func (s *Source) Receive(raw net.Conn) (conn *tls.Conn, connected bool, err erro
 func (s *Source) Accept() *tls.Config {
 	h := s.Held()
 	c := h.receive.Clone()
-	c.ClientAuth, c.VerifyConnection = tls.RequireAndVerifyClientCert, h.revoked.check
+	c.ClientAuth, c.VerifyConnection = tls.RequireAndVerifyClientCert, h.checkRevoked
 	return c
 }
 
@@ -87,7 +87,7 @@ func (s *Source) Serve(required bool) *tls.Config {
 	c := &tls.Config{
 		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{h.own}, NextProtos: []string{"http/1.1"},
 		ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: h.roots,
-		SessionTicketsDisabled: true, VerifyConnection: h.revoked.check,
+		SessionTicketsDisabled: true, VerifyConnection: h.checkRevoked,
 	}
 	if required {
 		c.ClientAuth = tls.RequireAndVerifyClientCert

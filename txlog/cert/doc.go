@@ -19,6 +19,7 @@
 //     connections continue with theirs.
 //   - revoke.go handles lists of revoked certificates. They are checked for every new
 //     connection, and with Check for existing ones.
+//   - kept.go has the lists that a node has seen or was sent, so that it forgets no revocation.
 //   - config.go has the TLS settings for each kind of connection.
 //
 // # What it never does

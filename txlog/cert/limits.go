@@ -19,6 +19,8 @@ const (
 	// maxFileBytes limits a file of certificates. A bundle of all public authorities has a quarter
 	// of that.
 	maxFileBytes = 1 << 20
+	// MaxListBytes limits the revocation lists that a node takes or keeps. They must fit such a file.
+	MaxListBytes = maxFileBytes
 	// maxRevoked limits a revocation list, which every node keeps in memory.
 	maxRevoked = 10_000
 	// maxNameLetters limits a name, as X.509 does for common names.

@@ -2,6 +2,7 @@ package cert
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,6 +21,8 @@ const listType = "X509 CRL"
 
 // ErrRevoked means that a certificate is on a revocation list.
 var ErrRevoked = errors.New("the certificate was revoked")
+
+var errNoList = errors.New("it holds no list of revoked certificates: lockstep cert revoke makes one")
 
 // revoked has revoked certificates, by their authority's name and their serial number.
 type revoked map[string]bool
@@ -81,20 +84,13 @@ func (a *Authority) Number(text []byte) (*big.Int, error) {
 // so other lists are skipped, but only if every authority has its own. Otherwise the file may be
 // the wrong one, and revoked certificates would be accepted again.
 func readLists(text []byte, authorities []*x509.Certificate) (lists []*x509.RevocationList, err error) {
+	all, err := parseLists(text)
+	if err != nil {
+		return nil, err
+	}
 	var foreign *x509.RevocationList
-	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
-			break
-		}
-		if block.Type != listType {
-			return nil, fmt.Errorf("it holds a %s, and no list of revoked certificates", block.Type)
-		}
-		list, err := x509.ParseRevocationList(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("it holds a damaged list: %w", err)
-		}
-		if slices.ContainsFunc(authorities, func(a *x509.Certificate) bool { return signedBy(list, a) }) {
+	for _, list := range all {
+		if signedByAny(list, authorities) {
 			lists = append(lists, list)
 		} else {
 			foreign = list
@@ -107,39 +103,77 @@ func readLists(text []byte, authorities []*x509.Certificate) (lists []*x509.Revo
 		}
 	}
 	if lists == nil {
-		return nil, errors.New("it holds no list of revoked certificates: lockstep cert revoke makes one")
+		return nil, errNoList
 	}
 	return lists, nil
+}
+
+// parseLists checks no signature.
+func parseLists(text []byte) (lists []*x509.RevocationList, err error) {
+	for {
+		var block *pem.Block
+		if block, text = pem.Decode(text); block == nil {
+			return lists, nil
+		}
+		if block.Type != listType {
+			return nil, fmt.Errorf("it holds a %s, and no list of revoked certificates", block.Type)
+		}
+		list, err := x509.ParseRevocationList(block.Bytes)
+		if err != nil {
+			return nil, fmt.Errorf("it holds a damaged list: %w", err)
+		}
+		lists = append(lists, list)
+	}
+}
+
+func signedByAny(list *x509.RevocationList, authorities []*x509.Certificate) bool {
+	return slices.ContainsFunc(authorities, func(a *x509.Certificate) bool { return signedBy(list, a) })
 }
 
 func signedBy(list *x509.RevocationList, a *x509.Certificate) bool {
 	return bytes.Equal(a.RawSubject, list.RawIssuer) && list.CheckSignatureFrom(a) == nil
 }
 
-// readRevoked reads the revoked certificates. Expired lists are used too, because a revoked
-// certificate never becomes valid again.
-func readRevoked(text, authorities []byte) (revoked, error) {
-	var known []*x509.Certificate
+// parseAuthorities skips what it can't read, as a pool of certificates does.
+func parseAuthorities(text []byte) (known []*x509.Certificate) {
 	for {
 		var block *pem.Block
-		if block, authorities = pem.Decode(authorities); block == nil {
-			break
+		if block, text = pem.Decode(text); block == nil {
+			return known
 		}
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
 			known = append(known, c)
 		}
 	}
-	lists, err := readLists(text, known)
+}
+
+// readRevoked reads the revoked certificates. Expired lists are used too, because a revoked
+// certificate never becomes valid again.
+func readRevoked(text, authorities []byte) (revoked, error) {
+	lists, err := readLists(text, parseAuthorities(authorities))
 	if err != nil {
 		return nil, err
 	}
 	all := revoked{}
 	for _, list := range lists {
-		for _, e := range list.RevokedCertificateEntries {
-			all[numbered(list.RawIssuer, e.SerialNumber)] = true
-		}
+		all.add(list)
 	}
 	return all, nil
+}
+
+func (r revoked) add(list *x509.RevocationList) {
+	for _, e := range list.RevokedCertificateEntries {
+		r[numbered(list.RawIssuer, e.SerialNumber)] = true
+	}
+}
+
+func (r revoked) lacksPartOf(list *x509.RevocationList) bool {
+	return slices.ContainsFunc(list.RevokedCertificateEntries, func(e x509.RevocationListEntry) bool { return !r[numbered(list.RawIssuer, e.SerialNumber)] })
+}
+
+// checkRevoked is check for the list in the files, and for those that the node has kept.
+func (h *Held) checkRevoked(s tls.ConnectionState) error {
+	return cmp.Or(h.revoked.check(s), h.kept.check(s))
 }
 
 // check refuses a connection if the other side's certificate, or one between it and the authority,
@@ -158,7 +192,7 @@ func (r revoked) check(s tls.ConnectionState) error {
 
 // Check reports whether an existing connection may continue. It returns ErrRevoked if its
 // certificate was revoked since.
-func (s *Source) Check(state tls.ConnectionState) error { return s.Held().revoked.check(state) }
+func (s *Source) Check(state tls.ConnectionState) error { return s.Held().checkRevoked(state) }
 
 // WriteList replaces the file of a list as a whole.
 func WriteList(name string, list []byte) error { return outfile.Write(name, list, outfile.Public) }

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,10 @@ type Files struct {
 	Cert, Key string
 	// Revoked has revocation lists, signed by the authorities. Empty: there are none.
 	Revoked string
+	// RevokedMayLack lets that file be missing.
+	RevokedMayLack bool
+	// Kept has further revocations. It may be nil.
+	Kept *Kept
 }
 
 // Held is the content of a server's files when they were last valid.
@@ -28,7 +33,11 @@ type Held struct {
 	Whose Identity
 	// Ends is when that certificate expires, or its authority if that is earlier.
 	Ends time.Time
+	// Lists is the content of Files.Revoked, or nil.
+	Lists []byte
 
+	authorities   []*x509.Certificate
+	kept          *Kept
 	own           tls.Certificate
 	roots         *x509.CertPool
 	revoked       revoked
@@ -117,21 +126,15 @@ func (s *Source) read() (*Held, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	h := &Held{}
+	h := &Held{authorities: parseAuthorities(authorities), kept: s.files.Kept}
 	if h.own, err = tls.X509KeyPair(p.Cert, p.Key); err != nil {
 		return nil, "", noPair(s.files, err)
 	}
 	if h.roots, err = pool(s.files.CA, authorities); err != nil {
 		return nil, "", err
 	}
-	var lists []byte
-	if s.files.Revoked != "" {
-		if lists, err = readFile(s.files.Revoked); err != nil {
-			return nil, "", err
-		}
-		if h.revoked, err = readRevoked(lists, authorities); err != nil {
-			return nil, "", fmt.Errorf("%s: %w", s.files.Revoked, err)
-		}
+	if h.Lists, h.revoked, err = s.readRevoked(authorities); err != nil {
+		return nil, "", err
 	}
 	h.Whose, h.Ends = Of(h.own.Leaf), h.ends()
 	if s.fits != nil {
@@ -141,11 +144,28 @@ func (s *Source) read() (*Held, string, error) {
 	}
 	h.receive, h.dial = h.betweenNodes()
 	sum := sha256.New()
-	for _, part := range [][]byte{p.Cert, p.Key, authorities, lists} {
+	for _, part := range [][]byte{p.Cert, p.Key, authorities, h.Lists} {
 		one := sha256.Sum256(part)
 		sum.Write(one[:])
 	}
 	return h, string(sum.Sum(nil)), nil
+}
+
+func (s *Source) readRevoked(authorities []byte) (text []byte, all revoked, err error) {
+	if s.files.Revoked == "" {
+		return nil, nil, nil
+	}
+	text, err = readFile(s.files.Revoked)
+	if errors.Is(err, os.ErrNotExist) && s.files.RevokedMayLack {
+		return nil, nil, nil
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if all, err = readRevoked(text, authorities); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", s.files.Revoked, err)
+	}
+	return text, all, nil
 }
 
 func noPair(f Files, err error) error {

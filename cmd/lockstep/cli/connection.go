@@ -230,6 +230,9 @@ func (c *Connection) readToken(token, file string) (string, error) {
 	return c.tokenRead.get([2]string{token, file}, func() (string, error) { return client.TokenOf(token, file, os.Getenv) })
 }
 
+// UseToken replaces the token that was given, for new clients.
+func (c *Connection) UseToken(token string) { c.Token, c.tokenFile = token, "" }
+
 // RenewToken reads the token's file again, unless that is a pipe. It reports whether new clients get another token.
 func (c *Connection) RenewToken() bool {
 	r := &c.tokenRead

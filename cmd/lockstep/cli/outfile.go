@@ -2,11 +2,9 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"runtime"
 
 	"github.com/spf13/cobra"
 
@@ -45,7 +43,7 @@ func (standardOutput) Commit() error { return nil }
 func (standardOutput) Discard()      {}
 func (standardOutput) InPlace() bool { return true }
 
-// Secret adds --out to a command that prints a token or key, and warns if other users can read
+// Secret adds --out to a command that prints a token or key, and keeps other users from reading
 // the output.
 func (a *App) Secret(c *cobra.Command, create func(string, fs.FileMode) (*outfile.File, error)) *cobra.Command {
 	var out string
@@ -53,12 +51,8 @@ func (a *App) Secret(c *cobra.Command, create func(string, fs.FileMode) (*outfil
 	do := c.RunE
 	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
 		if out == "" || IsOutput(out) {
-			if exposed(a.Out) {
-				warning := "other users can read the output file: chmod 600 it, or use --out FILE"
-				if runtime.GOOS == "windows" { // every file has the same permission bits there
-					warning = "other users may be able to read the output file: use --out FILE"
-				}
-				fmt.Fprintln(a.Err, "lockstep: warning:", warning)
+			if !makePrivate(a.Out) && out == "" {
+				return Usagef("other users may be able to read the output file: use --out FILE, or --out - if they can't")
 			}
 			return do(cmd, args)
 		}
@@ -86,6 +80,15 @@ type trackingWriter struct {
 func (w *trackingWriter) Write(b []byte) (int, error) {
 	w.any = true
 	return w.Writer.Write(b)
+}
+
+// makePrivate takes a file that the shell has opened away from other users. It reports whether they are known
+// to have no access. On Windows that is never so, because every file has the same permission bits.
+func makePrivate(w io.Writer) bool {
+	if f, ok := w.(*os.File); ok && exposed(f) {
+		_ = f.Chmod(outfile.Private) // the second look shows a failure
+	}
+	return !exposed(w)
 }
 
 // exposed reports whether w is a file that other users can read.

@@ -1,4 +1,4 @@
-# Three nodes with a volume each, TLS and continuous backups. Clients in the cluster use
+# Three nodes with a volume each, TLS, authentication and continuous backups. Clients in the cluster use
 # https://lockstep-http:7400 and ca.crt. Enter your bucket in the ConfigMap below, and put its keys
 # into the file s3.keys, in the form of ~/.aws/credentials. In the namespace default:
 #
@@ -7,13 +7,14 @@
 #   kubectl create secret generic lockstep-certs --from-file certs
 #   kubectl create secret generic lockstep-backup --from-file s3.keys
 #   kubectl apply -k cmd/packaging/kubernetes
+#   kubectl wait pod/lockstep-0 --for 'jsonpath={.status.phase}=Running' --timeout 10m
+#   kubectl exec lockstep-0 -- lockstep cluster init --timeout 4m
 #   kubectl rollout status statefulset/lockstep
-#   kubectl exec lockstep-0 -- lockstep auth enable
 #   kubectl exec lockstep-0 -- lockstep status --token-file /data/recovery.token
 #
-# Until auth enable, the cluster is open: whoever reaches it may do everything.
-# Keep ca.key and the admin token outside the cluster. Add the other names that clients use to --host.
-# If all nodes are lost, lockstep cluster restore reads the backups into new ones: see router/docs/backups.md.
+# cluster init prints the admin token. Keep that and ca.key outside the cluster.
+# Add the other names that clients use to --host.
+# If all nodes are lost, run cluster init again, and then lockstep cluster restore: see router/docs/backups.md.
 apiVersion: v1
 kind: Service
 metadata: {name: lockstep}
@@ -60,7 +61,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {name: lockstep-begin}
 data:
-  # The three pods create the cluster together, once all are running. A pod that has
+  # New pods wait until lockstep cluster init creates the cluster. A pod that has
   # lost its volume neither starts nor creates a second cluster. Name it here to let it
   # rejoin and get its copies from the others.
   replace: ''
@@ -85,7 +86,6 @@ data:
       echo "key: /certs/$POD_NAME.key"
       cat /scripts/backup
       if grep -qw "$POD_NAME" /scripts/replace; then echo "replace: true"; fi
-      case $POD_NAME in lockstep-[012]) echo "bootstrap: true" ;; esac
       echo "join: ['lockstep-0.$domain:7500', 'lockstep-1.$domain:7500', 'lockstep-2.$domain:7500']"
     } >/start/lockstep.yaml
 ---

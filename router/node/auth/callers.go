@@ -54,7 +54,7 @@ func (au *Authority) RequireCallers(ctx context.Context, required bool, by *call
 			"send an admin's token with this request; lockstep auth enable creates one in the same step"}
 	}
 	return au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
-		if cat.Directory().On == required {
+		if cat.Directory().On == required && !cat.AwaitsAccessMode() {
 			return nil, nil
 		}
 		if !required {
@@ -70,6 +70,9 @@ func (au *Authority) RequireCallers(ctx context.Context, required bool, by *call
 // nodesWithoutAuth returns the nodes that have not reported support for authentication. Their
 // replicas would stop at the first access entry.
 func (au *Authority) nodesWithoutAuth(cat *catalog.Catalog) (names []string) {
+	if cat.Format >= engine.FormatSafety { // no node that lacks support can be a member
+		return nil
+	}
 	for _, row := range cat.Nodes {
 		if row.ID == au.Self.ID {
 			continue

@@ -8,15 +8,12 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/router/callers"
+	"lockstep/router/node/datadir"
 	"lockstep/txlog/system"
 )
 
 // authOnFile exists in the data folder while authentication is on.
 const authOnFile = "callers.known"
-
-// recoveryFile is a file in the data folder with an admin token. Anyone who can read the folder
-// has full access anyway. The token changes at each start, and only this node accepts it.
-const recoveryFile = "recovery.token"
 
 // start loads the last known authentication setting and writes the recovery token.
 func (au *Authority) start() error {
@@ -27,7 +24,7 @@ func (au *Authority) start() error {
 		return fmt.Errorf("check whether authentication was on: %w", err)
 	}
 	secret, id, hash := callers.NewRecoverySecret()
-	path := filepath.Join(au.Dir.Path, recoveryFile)
+	path := filepath.Join(au.Dir.Path, datadir.RecoveryFile)
 	_ = system.Remove(path) // an existing file would keep its permissions
 	if err := system.WriteFile(path, []byte(secret+"\n"), 0o600); err != nil {
 		return fmt.Errorf("write the recovery token: %w", err)
@@ -42,13 +39,24 @@ func (au *Authority) start() error {
 // A node replays the catalog from its start, when authentication was off. So it trusts only a
 // catalog that lists this node. If authentication was on before a restart, a catalog that says
 // "off" may be stale, and is trusted only after it has caught up.
+//
+// A node that other machines reach never serves a new cluster openly, not even until the catalog says so.
 func (au *Authority) Directory() *callers.Directory {
 	cat := au.Catalog.Current()
 	if !au.informed.Load() {
-		if _, entered := cat.Node(au.Self.ID); !entered && !au.Dir.Identity.First || au.wasOn.Load() && !cat.Directory().On {
+		_, entered := cat.Node(au.Self.ID)
+		isStranger := !entered && !au.Dir.Identity.First
+		mayBeStale := au.wasOn.Load() && !cat.Directory().On
+		isBeingCreated := au.exposed && cat.Version == 0
+		if isStranger || mayBeStale || isBeingCreated {
 			return nil
 		}
 		au.informed.Store(true)
+	}
+	if au.exposed && cat.AwaitsAccessMode() {
+		closed := *cat.Directory()
+		closed.On = true
+		return &closed
 	}
 	return cat.Directory()
 }

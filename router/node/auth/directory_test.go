@@ -22,7 +22,7 @@ func TestTheRecoveryTokenLastsForOneRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		secret, err := os.ReadFile(filepath.Join(dir.Path, recoveryFile))
+		secret, err := os.ReadFile(filepath.Join(dir.Path, datadir.RecoveryFile))
 		if err != nil {
 			t.Fatal(err)
 		}

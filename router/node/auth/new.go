@@ -24,9 +24,10 @@ const maxRecording = 256
 type Authority struct {
 	Deps
 
+	exposed   bool           // other machines reach this node
 	informed  atomic.Bool    // this node knows the rights of callers
 	wasOn     atomic.Bool    // the last known authentication setting
-	recovery  *callers.Token // the caller that the token of recoveryFile stands for
+	recovery  *callers.Token // the caller that the token of datadir.RecoveryFile stands for
 	recording chan struct{}  // one element for each action that waits for the audit log
 
 	signing chan struct{} // a lock for key that a request can give up waiting for
@@ -36,7 +37,7 @@ type Authority struct {
 
 // New returns the node's Authority.
 func New(d Deps) (*Authority, error) {
-	au := &Authority{Deps: d, recording: make(chan struct{}, maxRecording), signing: make(chan struct{}, 1)}
+	au := &Authority{Deps: d, exposed: d.Self.Config.IsExposed(), recording: make(chan struct{}, maxRecording), signing: make(chan struct{}, 1)}
 	return au, errors.Join(au.start(), au.loadTaskKey())
 }
 

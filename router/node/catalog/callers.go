@@ -14,9 +14,18 @@ import (
 // CallersCounter is 1 if authentication is required, and otherwise 0 or missing.
 const CallersCounter = "callers_required"
 
+// BeganOpenCounter exists in clusters that were created by a version with this constant. See AwaitsAccessMode.
+const BeganOpenCounter = "began_open"
+
+// AwaitsAccessMode reports whether the cluster is open only because no other machine has been able to reach it.
+// That is false for upgraded clusters, and once authentication was turned on or off.
+func (c *Catalog) AwaitsAccessMode() bool { return c.callers.beganOpen && !c.callers.chosen }
+
 // callerRows collects the rows of callers and roles, from which buildDirectory makes the directory.
 type callerRows struct {
 	on        bool
+	chosen    bool // CallersCounter exists
+	beganOpen bool // BeganOpenCounter exists
 	tokens    []callers.Token
 	roles     []callers.Role
 	keys      callers.Keys // of sessions

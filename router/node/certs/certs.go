@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -18,20 +19,33 @@ const (
 	reloadEvery = time.Second
 	// warnEvery is how often the log warns that a certificate expires soon.
 	warnEvery = 24 * time.Hour
+
+	// defaultList is read beside the authority's file, unless the setting crl names another.
+	defaultList = "ca.crl"
+	// keptFile, in the data folder, has all revocations that the node has seen.
+	keptFile = "revoked.crl"
 )
 
 // Certificates has the certificates that a node presents to nodes and clients. Both are nil without
 // TLS.
 type Certificates struct {
 	Nodes, Clients *cert.Source
+
+	kept *cert.Kept
 }
 
-// Open loads the certificates of the named node. It returns none if TLS is off.
-func Open(s *config.Security, name string) (c Certificates, err error) {
+// Open loads the certificates of the node with this name and data folder. It returns none if TLS is off.
+func Open(s *config.Security, name, data string) (c Certificates, err error) {
 	if !s.Enabled() {
 		return c, nil
 	}
-	files := cert.Files{CA: s.CACert, Cert: s.Cert, Key: s.Key, Revoked: s.Revoked}
+	if c.kept, err = cert.OpenKept(filepath.Join(data, keptFile)); err != nil {
+		return c, fmt.Errorf("read the revoked certificates: %w", err)
+	}
+	files := cert.Files{CA: s.CACert, Cert: s.Cert, Key: s.Key, Revoked: s.Revoked, Kept: c.kept}
+	if files.Revoked == "" {
+		files.Revoked, files.RevokedMayLack = filepath.Join(filepath.Dir(s.CACert), defaultList), true
+	}
 	if c.Nodes, err = cert.Open(files, cert.ForNode(name)); err != nil {
 		return c, fmt.Errorf("read the node's certificate: %w", err)
 	}

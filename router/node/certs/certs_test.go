@@ -30,7 +30,7 @@ func TestReloadAcceptsOnlyUsableCertificates(t *testing.T) {
 		must(pair.Write(files.Cert, files.Key, true))
 	}
 	issue("n1", time.Hour)
-	loaded, err := Open(files, "n1")
+	loaded, err := Open(files, "n1", dir)
 	must(err)
 	hooks := &countingHooks{}
 	w := New(Deps{Self: nodetest.Process(t), Hooks: hooks}, loaded)

@@ -7,5 +7,8 @@
 // Open reads the files at startup. A Watcher checks them every second, calls Hooks after a change,
 // and warns before they expire.
 //
+// Revocation lists are signed and only grow, so they need no majority. Each node keeps those that it has seen in
+// its data folder, reports their digest, and sends them to the nodes that report another: see Watcher.Subject.
+//
 // The package never issues certificates, and never replaces a working one with unusable files.
 package certs

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"net"
+	"slices"
 
 	"lockstep/router/api"
 )
@@ -13,7 +14,7 @@ type Security struct {
 	// CACert is the file with the authorities that sign for nodes and clients. Cert and Key are the
 	// node's own. Set all three or none.
 	CACert, Cert, Key string
-	// Revoked is the optional file with the authorities' revocation lists.
+	// Revoked is the file with the authorities' revocation lists. If it is empty, ca.crl beside CACert is read if it exists.
 	Revoked string
 	// HTTPCert and HTTPKey replace Cert and Key towards clients, for example with a certificate from
 	// a public authority.
@@ -55,9 +56,19 @@ func Exposed(addr string) bool {
 	return err == nil && host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
+// addresses returns where the node listens, and what it advertises.
+func (c *Config) addresses() []Listener {
+	return []Listener{{"http", c.HTTP}, {"raft", c.Raft}, c.HTTPListener(), c.RaftListener()}
+}
+
+// IsExposed reports whether other machines may reach the node.
+func (c *Config) IsExposed() bool {
+	return slices.ContainsFunc(c.addresses(), func(a Listener) bool { return Exposed(a.Addr) })
+}
+
 // validateExposure rejects unprotected addresses that other machines can reach.
 func (c *Config) validateExposure() error {
-	for _, a := range []Listener{{"http", c.HTTP}, {"raft", c.Raft}, c.HTTPListener(), c.RaftListener()} {
+	for _, a := range c.addresses() {
 		if c.Security.Enabled() || c.Security.Insecure || !Exposed(a.Addr) {
 			continue
 		}

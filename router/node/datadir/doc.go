@@ -6,11 +6,13 @@
 //
 //	lock                      locked while a node uses the folder
 //	node.json                 the Identity
+//	init.ordered              exists while lockstep cluster init waits for this node
 //	runs.json                 the Runs: how far this node and the others have got
 //	damaged/code              what --accept-loss must be, while the folder waits for a salvage
 //	damaged/CODE/             the logs and states as they were before an operator accepted a loss
 //	erased.json               the erasures that this node has done its part of
 //	failover.json             the latest failover that the node has heard of
+//	revoked.crl               the revoked certificates that the node has heard of
 //	shards.json               the groups' names, and which data may have something that the cluster lacks
 //	raft/                     the logs of all groups
 //	groups/S-R/               a replica's state; empty for a witness, so that a loss shows

@@ -24,7 +24,7 @@ func (jn *Joiner) AnswerJoin(ctx context.Context, from uint64, raw []byte) ([]by
 		return nil, fmt.Errorf("the request can't be read: %w", err)
 	}
 	if req.Begins && jn.Peers.Cluster().IsZero() {
-		return json.Marshal(joinAnswer{Alone: true, Begins: jn.Self.Config.Bootstrap})
+		return json.Marshal(joinAnswer{Alone: true, Begins: jn.mayCreate()})
 	}
 	refused := jn.checkJoin(&req)
 	if refused == "" {
@@ -35,7 +35,7 @@ func (jn *Joiner) AnswerJoin(ctx context.Context, from uint64, raw []byte) ([]by
 	}
 	sys := jn.Replicas.System()
 	if sys == nil && jn.Peers.Cluster().IsZero() {
-		return nil, errors.New("this node belongs to no cluster either; to create one, start each node with --bootstrap too")
+		return nil, errors.New("this node belongs to no cluster either; to create one, run lockstep cluster init at one node, or start each node with --bootstrap too")
 	}
 	if sys == nil {
 		return nil, errors.New("this member is starting")

@@ -1,6 +1,7 @@
 // Package join makes nodes members of a cluster.
 //
-// The first node creates the cluster (Config.Bootstrap). Any other node asks a member to admit it
+// The first node creates the cluster (Config.Bootstrap, or datadir.OrderInit).
+// Any other node asks a member to admit it
 // (join.go), and that member relays the request to the system group's leader. The leader checks the
 // node's format, name and, if required, token. It then registers the node in the catalog and adds
 // it to the system group without a vote (admit.go). The new node saves the cluster id and its

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/service"
@@ -82,11 +83,16 @@ func (jn *Joiner) Enter(ctx context.Context) error {
 	case id.Member:
 		return jn.greet(ctx)
 	case len(jn.Self.Config.Join) > 0:
-		return jn.join(ctx)
+		return errors.Join(jn.join(ctx), datadir.EndInit(jn.Dir.Path))
 	case jn.Self.Config.Bootstrap || id.First:
 		return jn.bootstrap()
 	}
 	return jn.Self.Config.NoClusterError()
+}
+
+// mayCreate reports whether the operator wants a new cluster, unless one exists.
+func (jn *Joiner) mayCreate() bool {
+	return jn.Self.Config.Bootstrap || datadir.IsInitOrdered(jn.Dir.Path)
 }
 
 // bootstrap creates a cluster with only this node.
@@ -150,13 +156,13 @@ func (jn *Joiner) greet(ctx context.Context) error {
 	return nil
 }
 
-// join asks the configured members in turn until one admits this node. With Bootstrap, it creates a
+// join asks the configured members in turn until one admits this node. With mayCreate, it creates a
 // cluster if all answer that they have none. Silence isn't enough: this node may have belonged to
 // their cluster before it lost its data.
 func (jn *Joiner) join(ctx context.Context) error {
 	lastError := map[string]string{} // by address
 	for {
-		begins := jn.Self.Config.Bootstrap
+		begins := jn.mayCreate()
 		for _, addr := range jn.Self.Config.Join {
 			answer, err := jn.askToJoin(ctx, addr)
 			if err == nil {
@@ -228,7 +234,8 @@ func readAnswer(raw []byte) (joinAnswer, error) {
 func (jn *Joiner) introduction() joinRequest {
 	return joinRequest{
 		ID: jn.Self.ID.String(), Name: jn.Self.Config.Name, HTTP: jn.Self.Config.HTTP, Raft: jn.Self.Config.Raft, Version: version.String(),
-		OS: runtime.GOOS, Arch: runtime.GOARCH, Labels: jn.Self.Config.Labels, Token: jn.Self.Config.JoinToken, Replace: jn.Self.Config.Replace, Begins: jn.Self.Config.Bootstrap, Format: jn.Self.Config.Overrides.NewestFormat,
+		OS: runtime.GOOS, Arch: runtime.GOARCH, Labels: jn.Self.Config.Labels, Token: jn.Self.Config.JoinToken, Replace: jn.Self.Config.Replace,
+		Begins: jn.mayCreate(), Format: jn.Self.Config.Overrides.NewestFormat,
 	}
 }
 

@@ -71,10 +71,11 @@ func (rc *Reconciler) upgradeSchema(ctx context.Context, sys *replica.Replica) e
 	if err != nil {
 		return fmt.Errorf("apply the catalog's schema: %w", err)
 	}
-	doc, err := json.Marshal(map[string]any{
-		"steps":  []any{map[string]any{"upsert": map[string]any{"table": "counters", "row": map[string]any{"name": "params.name", "next": "params.version"}}}},
-		"params": map[string]any{"name": catalog.VersionCounter, "version": version},
-	})
+	steps := []any{setCounter(catalog.VersionCounter, version)}
+	if rc.Catalog.Current().Version == 0 { // unlike isNew, this also holds after a crash between the two transactions
+		steps = append(steps, setCounter(catalog.BeganOpenCounter, 1))
+	}
+	doc, err := json.Marshal(map[string]any{"steps": steps})
 	if err != nil {
 		return err
 	}

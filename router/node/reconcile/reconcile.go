@@ -121,7 +121,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	if err := rc.settleFormer(ctx); err != nil && ctx.Err() == nil {
 		rc.Self.Log.Info("a former copy is not compared or deleted yet; retrying", "reason", err)
 	}
-	if err = errors.Join(err, rc.Joiner.UpdateSelf(ctx, sys)); err != nil {
+	if err = errors.Join(err, rc.requireCallersIfExposed(ctx, sys), rc.Joiner.UpdateSelf(ctx, sys)); err != nil {
 		return err
 	}
 	// Until the catalog has a leader, the node may still be searching for peers that moved.

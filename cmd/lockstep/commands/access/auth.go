@@ -13,6 +13,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
 )
@@ -22,7 +23,9 @@ func authCommand(a *cli.App) *cobra.Command {
 	c.Long = `While authentication is off, a request without a token may do everything. Once it is on,
 such a request is refused. A token always has only the rights of its roles.
 
-If the last admin's token is lost, use the file recovery.token in a node's data folder.
+A new cluster has it on from the moment that other machines can reach one of its nodes.
+
+For the first admin, or a lost one, use the file recovery.token in a node's data folder.
 Only its owner can read it, and that node accepts it as an admin token. On its machine:
 
   lockstep token create admin --role admin --token-file DATA/recovery.token`
@@ -47,8 +50,8 @@ func authEnable(a *cli.App) *cobra.Command {
 		Use:   "enable [--name NAME]",
 		Short: "Turn authentication on and create the first admin token",
 		Long: `Turn authentication on. The command first creates and prints an admin token, so you are
-not locked out even if the last response is lost. With --token or --token-file it
-creates no token. It names the tasks that lose access, because they have no role.
+not locked out even if the last response is lost. With an admin's token, other than a
+recovery token, it creates none. It names the tasks that lose access, because they have no role.
 
 Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		Args: cobra.NoArgs,
@@ -57,45 +60,56 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		if err != nil {
 			return err
 		}
-		ctx, cancel := conn.Context(cmd)
-		defer cancel()
-		made := ""
-		if token == "" {
-			if made, err = firstAdmin(ctx, conn, name); err != nil {
-				return err
-			}
-			conn.Token = made
-			if form == cli.FormatTable { // before anything else can go wrong
-				fmt.Fprintln(a.Out, made)
-			}
+		if name == "" {
+			return cli.Usagef("--name: give the admin a name")
 		}
-		cl, err := conn.Client()
-		if err != nil {
-			return err
+		if token != "" && !callers.IsRecovery(token) {
+			name = ""
 		}
-		defer cl.Close()
-		doc, err := cl.RequireCallers(ctx, true)
-		if err != nil {
-			return errors.Join(err, enableFailed(a, form, made))
-		}
-		var done authState
-		if err := cli.DecodeAnswer(doc, &done); err != nil {
-			return err
-		}
-		done.Token = made
-		return a.ShowValue(form, done, func(w io.Writer) error {
-			fmt.Fprintf(a.Err, "Authentication is on. Admins: %s\n", strings.Join(done.Admins, ", "))
-			if made != "" {
-				fmt.Fprintln(a.Err, "Keep the token: it is not shown again. Use it with export LOCKSTEP_TOKEN=… or --token-file FILE.")
-			}
-			for _, t := range done.LockedOut {
-				fmt.Fprintf(a.Err, "The task %s loses access to %s, because %s.\n", t.Task, t.Group, t.Why)
-			}
-			return notePending(a, done.Pending)
-		})
+		return enable(a, cmd, conn, form, name)
 	})
 	c.Flags().StringVar(&name, "name", "admin", "name of the admin")
 	return a.Secret(c, outfile.Create)
+}
+
+// enable turns authentication on. It first creates and prints the token of a new admin, unless newAdmin is empty.
+func enable(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Format, newAdmin string) (err error) {
+	ctx, cancel := conn.Context(cmd)
+	defer cancel()
+	made := ""
+	if newAdmin != "" {
+		if made, err = firstAdmin(ctx, conn, newAdmin); err != nil {
+			return err
+		}
+		conn.UseToken(made)
+		if form == cli.FormatTable { // before anything else can go wrong
+			fmt.Fprintln(a.Out, made)
+		}
+	}
+	cl, err := conn.Client()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	doc, err := cl.RequireCallers(ctx, true)
+	if err != nil {
+		return errors.Join(err, enableFailed(a, form, made))
+	}
+	var done authState
+	if err := cli.DecodeAnswer(doc, &done); err != nil {
+		return err
+	}
+	done.Token = made
+	return a.ShowValue(form, done, func(w io.Writer) error {
+		fmt.Fprintf(a.Err, "Authentication is on. Admins: %s\n", strings.Join(done.Admins, ", "))
+		if made != "" {
+			fmt.Fprintln(a.Err, "Keep the token: it is not shown again. Use it with export LOCKSTEP_TOKEN=… or --token-file FILE.")
+		}
+		for _, t := range done.LockedOut {
+			fmt.Fprintf(a.Err, "The task %s loses access to %s, because %s.\n", t.Task, t.Group, t.Why)
+		}
+		return notePending(a, done.Pending)
+	})
 }
 
 // enableFailed shows the new token after enabling failed. Authentication may be on anyway, and then the

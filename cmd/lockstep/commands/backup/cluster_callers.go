@@ -77,8 +77,8 @@ func (r *restoreRun) becomeNewAdmin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.plan.Token, r.conn.Token = made.Token, made.Token
-	_ = r.cmd.Flags().Set("token-file", "") // the flag exists, and takes any text
+	r.plan.Token = made.Token
+	r.conn.UseToken(made.Token)
 	fmt.Fprintf(r.app.Err, "\nThis is the token of a new admin, restore. It is not shown again:\n  export LOCKSTEP_TOKEN=%s\n", made.Token)
 	return r.reconnect(true)
 }

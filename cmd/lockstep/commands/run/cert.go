@@ -1,13 +1,13 @@
 package run
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"os"
 	"path/filepath"
 	"strings"
@@ -90,7 +90,7 @@ func certAuthority(a *cli.App) *cobra.Command {
 			if err := savePair(a, &m, authorityName, pair); err != nil {
 				return err
 			}
-			list, err := by.NewList(nil, nil) // so that nodes can use --crl from the start
+			list, err := by.NewList(nil, nil) // nodes read it beside ca.crt
 			if err != nil {
 				return err
 			}
@@ -125,7 +125,7 @@ to; localhost is always included.`,
 	}
 	m.flags(c, cert.Lasts)
 	c.Flags().StringSliceVar(&hosts, "host", nil, "names or addresses (`HOSTS`) that clients connect to")
-	c.Flags().StringVar(&m.out, "out", "", "write the new files and a copy of ca.crt to `FOLDER`, which nodes may read, instead of beside ca.key")
+	c.Flags().StringVar(&m.out, "out", "", "write the new files and a copy of ca.crt and ca.crl to `FOLDER`, which nodes may read, instead of beside ca.key")
 	return c
 }
 
@@ -158,78 +158,6 @@ func (m *certFlags) authority() (*cert.Authority, error) {
 		return nil, err
 	}
 	return cert.ReadAuthority(pair, time.Now())
-}
-
-func certRevoke(a *cli.App) *cobra.Command {
-	var m certFlags
-	var numbers []string
-	c := &cobra.Command{
-		Use:   "revoke NAME|FILE...",
-		Short: "Add certificates to the revocation list ca.crl",
-		Long: `Add certificates to the revocation list ca.crl. Give their names in --dir, or their
-files. For a lost certificate, give the number that "lockstep cert show -o json"
-printed.
-
-Copy the list to all nodes (lockstep serve --crl ca.crl). They reload it within a second
-and close the connections that use a revoked certificate.`,
-		Example: `  lockstep cert revoke n3
-  lockstep cert revoke /backup/alice.crt
-  lockstep cert revoke --number 3f2a90c1`,
-		RunE: a.Runs(func(_ *cobra.Command, args []string) error { return revokeCerts(a, &m, args, numbers) }),
-	}
-	c.Flags().StringVar(&m.dir, "dir", ".", "`FOLDER` of the authority: ca.crt, ca.key and ca.crl")
-	c.Flags().StringSliceVar(&numbers, "number", nil, "serial `NUMBER` of a lost certificate; repeat for more")
-	return c
-}
-
-func revokeCerts(a *cli.App, m *certFlags, names, texts []string) error {
-	if len(names)+len(texts) == 0 {
-		return cli.Usagef("name the certificates to revoke, by their names, files or numbers (--number)")
-	}
-	by, err := m.authority()
-	if err != nil {
-		return err
-	}
-	var numbers []*big.Int
-	for _, text := range texts {
-		n, ok := new(big.Int).SetString(text, 16)
-		if !ok || n.Sign() <= 0 {
-			return cli.Usagef("--number: %q is not a serial number: write it as lockstep cert show -o json prints it", text)
-		}
-		numbers = append(numbers, n)
-	}
-	for _, name := range names {
-		file, _ := m.files(name)
-		if _, err := os.Stat(file); err != nil {
-			file = name
-		}
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return fmt.Errorf("%w: name a file, or give the certificate's number (--number)", err)
-		}
-		n, err := by.Number(text)
-		if err != nil {
-			return fmt.Errorf("%s: %w", file, err)
-		}
-		numbers = append(numbers, n)
-	}
-	before, err := cert.ReadList(m.list())
-	if err != nil {
-		return err
-	}
-	list, err := by.NewList(before, numbers)
-	if err != nil {
-		return fmt.Errorf("%s: %w", m.list(), err)
-	}
-	if err := cert.WriteList(m.list(), list); err != nil {
-		return err
-	}
-	facts, err := cert.Tell(list)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(a.Out, "%s: %d revoked in all; give it to all nodes (--crl), which reload it while they run\n", m.list(), len(facts[0].Revoked))
-	return err
 }
 
 // issueCert signs a certificate with the authority in the folder and saves it.
@@ -267,10 +195,13 @@ func copyAuthority(m *certFlags, own cert.Pair) error {
 	if err = cmp.Or(err, os.MkdirAll(m.out, 0o755)); err != nil {
 		return err
 	}
-	if err := outfile.WriteNew(to, text, outfile.Public); !errors.Is(err, os.ErrExist) {
+	if err := outfile.WriteNew(to, text, outfile.Public); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
 	has, err := os.ReadFile(to)
+	if err == nil && bytes.Equal(has, text) {
+		return copyList(m)
+	}
 	pair, unfit := tls.X509KeyPair(own.Cert, own.Key)
 	if err = cmp.Or(err, unfit); err != nil {
 		return err
@@ -282,6 +213,15 @@ func copyAuthority(m *certFlags, own cert.Pair) error {
 		return fmt.Errorf("%s lacks the authority of %s: append that file to it, or name another folder", to, from)
 	}
 	return nil
+}
+
+// copyList copies ca.crl to m.out, so that a new node refuses revoked certificates from its start.
+func copyList(m *certFlags) error {
+	list, err := cert.ReadList(m.list())
+	if err != nil || list == nil {
+		return err
+	}
+	return cert.WriteList(filepath.Join(m.out, filepath.Base(m.list())), list)
 }
 
 func savePair(a *cli.App, m *certFlags, name string, pair cert.Pair) error {

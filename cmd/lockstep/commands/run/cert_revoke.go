@@ -1,0 +1,168 @@
+package run
+
+import (
+	"fmt"
+	"io"
+	"math/big"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/router/api"
+	"lockstep/txlog/cert"
+)
+
+// revocation is the result of cert revoke.
+type revocation struct {
+	File    string               `json:"file"`
+	Revoked int                  `json:"revoked"` // certificates on the list
+	Nodes   []api.NodeRevocation `json:"nodes,omitempty"`
+
+	list         []byte
+	revokedNodes []string // whose certificates this command has revoked
+}
+
+func certRevoke(a *cli.App) *cobra.Command {
+	var m certFlags
+	var numbers []string
+	var local bool
+	c := command.Remote(a, &cobra.Command{
+		Use:   "revoke NAME|FILE...",
+		Short: "Revoke certificates, and tell all nodes",
+		Long: `Add certificates to the revocation list ca.crl, and send that to the cluster. Give their
+names in --dir, or their files. For a lost certificate, give the number that
+"lockstep cert show -o json" printed.
+
+The nodes keep the list, and close the connections that use a revoked certificate. The
+command fails unless all confirm that. It is safe to repeat.
+
+With --local, it only writes the file. Copy that beside the ca.crt of a node, which then
+passes it on to the others.`,
+		Example: `  lockstep cert revoke n3
+  lockstep cert revoke /backup/alice.crt
+  lockstep cert revoke --number 3f2a90c1`,
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		r, err := extendList(&m, args, numbers)
+		if err != nil {
+			return err
+		}
+		if !local {
+			if err := r.send(cmd, conn); err != nil {
+				return fmt.Errorf("%s is written, but nodes may still accept the certificates: %w; repeat the command with the cluster's --server, "+
+					"--cacert and an operator's token, or copy %[1]s beside the ca.crt of each node", r.File, err)
+			}
+		}
+		return a.ShowValue(form, r, r.write)
+	})
+	c.Flags().StringVar(&m.dir, "dir", ".", "`FOLDER` of the authority: ca.crt, ca.key and ca.crl")
+	c.Flags().StringSliceVar(&numbers, "number", nil, "serial `NUMBER` of a lost certificate; repeat for more")
+	c.Flags().BoolVar(&local, "local", false, "only write ca.crl; the certificates work until you copy it to the nodes")
+	return c
+}
+
+// extendList adds certificates to the authority's list, by their names or files and by their numbers.
+func extendList(m *certFlags, names, texts []string) (*revocation, error) {
+	if len(names)+len(texts) == 0 {
+		return nil, cli.Usagef("name the certificates to revoke, by their names, files or numbers (--number)")
+	}
+	by, err := m.authority()
+	if err != nil {
+		return nil, err
+	}
+	r := &revocation{File: m.list()}
+	var numbers []*big.Int
+	for _, text := range texts {
+		n, ok := new(big.Int).SetString(text, 16)
+		if !ok || n.Sign() <= 0 {
+			return nil, cli.Usagef("--number: %q is not a serial number: write it as lockstep cert show -o json prints it", text)
+		}
+		numbers = append(numbers, n)
+	}
+	for _, name := range names {
+		n, facts, err := readRevocable(m, by, name)
+		if err != nil {
+			return nil, err
+		}
+		numbers = append(numbers, n)
+		if facts.Is == "node" {
+			r.revokedNodes = append(r.revokedNodes, facts.Name)
+		}
+	}
+	before, err := cert.ReadList(r.File)
+	if err != nil {
+		return nil, err
+	}
+	if r.list, err = by.NewList(before, numbers); err != nil {
+		return nil, fmt.Errorf("%s: %w", r.File, err)
+	}
+	facts, err := cert.Tell(r.list)
+	if err != nil {
+		return nil, err
+	}
+	r.Revoked = len(facts[0].Revoked)
+	return r, cert.WriteList(r.File, r.list)
+}
+
+// readRevocable reads a certificate that the authority has signed, by its name or its file.
+func readRevocable(m *certFlags, by *cert.Authority, name string) (*big.Int, cert.Facts, error) {
+	file, _ := m.files(name)
+	if _, err := os.Stat(file); err != nil {
+		file = name
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, cert.Facts{}, fmt.Errorf("%w: name a file, or give the certificate's number (--number)", err)
+	}
+	number, err := by.Number(text)
+	if err != nil {
+		return nil, cert.Facts{}, fmt.Errorf("%s: %w", file, err)
+	}
+	facts, err := cert.Tell(text)
+	if err != nil {
+		return nil, cert.Facts{}, fmt.Errorf("%s: %w", file, err)
+	}
+	return number, facts[0], nil
+}
+
+// send gives the list to the cluster. Only a node that it shuts out may fail to confirm it.
+func (r *revocation) send(cmd *cobra.Command, conn *cli.Connection) error {
+	ctx, cl, release, err := conn.Open(cmd)
+	if err != nil {
+		return err
+	}
+	defer release()
+	answer, err := command.Decode[api.Revocation](cl.RevokeCertificates(ctx, string(r.list)))
+	if err != nil {
+		return err
+	}
+	r.Nodes = answer.Nodes
+	var silent []string
+	for _, n := range r.Nodes {
+		if !n.Confirmed && !slices.Contains(r.revokedNodes, n.Node) {
+			silent = append(silent, fmt.Sprintf("%s has not confirmed the list (%s)", n.Node, n.Reason))
+		}
+	}
+	if silent != nil {
+		return cli.Exit(cli.ExitUnavailable, fmt.Errorf("%s; start, upgrade or remove such a node", strings.Join(silent, ", ")))
+	}
+	return nil
+}
+
+func (r *revocation) write(w io.Writer) error {
+	var confirmed []string
+	for _, n := range r.Nodes {
+		if n.Confirmed {
+			confirmed = append(confirmed, n.Node)
+		}
+	}
+	state := "confirmed by " + strings.Join(confirmed, ", ")
+	if confirmed == nil {
+		state = "they work until you copy this file beside the nodes' ca.crt"
+	}
+	_, err := fmt.Fprintf(w, "%s: %d revoked in all; %s\n", r.File, r.Revoked, state)
+	return err
+}
