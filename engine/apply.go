@@ -308,7 +308,10 @@ func (m *Machine) usedID(it *entry.Item) (bool, outcome.Reply, error) {
 	case it.ID.Key == "":
 		return true, outcome.Reply{Kind: outcome.Expired}, nil
 	}
-	return false, outcome.Reply{}, nil
+	if used, err := m.isUsed(it.ID); !used {
+		return false, outcome.Reply{}, err
+	}
+	return true, outcome.Reply{Kind: outcome.Used}, nil
 }
 
 func (m *Machine) applyCheckpoint() error {
@@ -353,6 +356,7 @@ func (m *Machine) applySettings() error {
 	if s.Version > m.settings {
 		m.settings = s.Version
 		m.retention.Configure(s.KeyRetentionMillis)
+		m.setForgetsIDs(s.ForgetsIDs)
 		o.Committed = true
 	}
 	m.answer(s.Origin, o)

@@ -146,6 +146,7 @@ func (m *Machine) fill() {
 	m.outcomes.FillLoose(m.batch)
 	m.feed.Fill(m.batch)
 	m.outcomes.FillPacked(m.batch)
+	m.used.Fill(m.batch)
 	m.tasks.fill(m.batch)
 	m.parts.fill(m.batch)
 	m.watched.fill(m.batch)

@@ -42,6 +42,10 @@ func (h coordinatorHost) Outcome(id entry.ID) (outcome.Outcome, bool, error) {
 	return h.m.outcomes.Find(id, h.m.revision)
 }
 
+func (h coordinatorHost) IsUsed(id entry.ID) (bool, error) { return h.m.isUsed(id) }
+
+func (h coordinatorHost) MarkUsed(id entry.ID) { h.m.markUsed(id) }
+
 func (h coordinatorHost) Decide(d participant.Decide) (participant.Decided, error) {
 	return h.m.decide(d)
 }

@@ -98,6 +98,9 @@ func (m *Machine) record(o *outcome.Outcome) {
 	} else {
 		m.sessions.Mark(o.ID, m.retention.Clock())
 	}
+	if o.Committed {
+		m.markUsed(o.ID)
+	}
 	if m.format < formatPacked {
 		m.written += m.outcomes.AddLoose(o, id, val)
 	} else {

@@ -80,6 +80,8 @@ type Home struct {
 	Access []byte
 	// KeyRetentionMillis is how long clients' keys are retained.
 	KeyRetentionMillis int64
+	// ForgetsIDs is that of entry.Settings.
+	ForgetsIDs bool
 	// Revision and Epoch are the highest that a group of this name had. The next ones
 	// must be higher.
 	Revision, Epoch uint64
@@ -89,6 +91,8 @@ type Home struct {
 	Fork bool
 	// Pause pauses its push consumers and timers, which may have acted on a later state before.
 	Pause bool
+	// SkipNumbers is how many numbers each sequence skips, because lost transactions may have issued them.
+	SkipNumbers int64
 	// NoHistory leaves out the past of a Fork (lifecycle_history.go).
 	NoHistory bool
 }
@@ -108,6 +112,7 @@ func (m *Machine) MoveTo(h Home) error {
 	}
 	m.settings = h.Catalog
 	m.retention.Configure(h.KeyRetentionMillis)
+	m.setForgetsIDs(h.ForgetsIDs)
 	// The verdicts concern replicas of the former group.
 	m.judged = Judged{}
 	for _, as := range []byte{asLast, asContent, asHeld} {
@@ -130,6 +135,9 @@ func (m *Machine) MoveTo(h Home) error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := m.skipNumbers(h.SkipNumbers); err != nil {
+		return fmt.Errorf("skip the numbers of lost transactions: %w", err)
 	}
 	m.epoch = max(m.epoch, h.Epoch)
 	if h.Revision > m.revision {

@@ -163,9 +163,10 @@ func (m *Machine) forgetChanges() error {
 	return nil
 }
 
-// forgetRevisions deletes the outcomes, the feed, the replaced schemas and the drops.
+// forgetRevisions deletes the outcomes, the hashes of used ids, the feed, the replaced schemas and the drops.
 func (m *Machine) forgetRevisions() error {
 	m.outcomes.DropAll(m.batch)
+	m.forgetUsedIDs()
 	m.trimFeed(m.revision + 1)
 	m.feedKept = feed.Retention{}
 	m.giveUpDrops(m.drops.list, nil)

@@ -61,6 +61,9 @@ func (m *Machine) load() error {
 	if err := m.outcomes.Load(m.store, &m.arena, &m.retention); err != nil {
 		return err
 	}
+	if err := m.used.Load(m.store); err != nil {
+		return err
+	}
 	if err := errors.Join(m.sessions.Load(m.store), m.tasks.load(m.store), m.access.load(m.store), m.loadFeed(), m.watched.load(m.store)); err != nil {
 		return err
 	}
@@ -80,17 +83,24 @@ func (m *Machine) encodeState(dst []byte) []byte {
 	dst = m.feedKept.Append(m.retention.Append(dst))
 	// Fields that most groups lack are stored last, and only if they are set.
 	ticked := m.retention.Ticked()
-	if m.incarnation > 0 || m.settings > 0 || ticked > 0 {
+	storesTicked := ticked > 0 || m.forgetsIDs
+	if m.incarnation > 0 || m.settings > 0 || storesTicked {
 		dst = binary.AppendUvarint(dst, m.incarnation)
 	}
-	if m.settings > 0 || ticked > 0 {
+	if m.settings > 0 || storesTicked {
 		dst = record.AppendNumbers(dst, m.settings, uint64(m.retention.Configured()))
 	}
-	if ticked > 0 {
+	if storesTicked {
 		dst = binary.AppendUvarint(dst, uint64(ticked))
+	}
+	if m.forgetsIDs {
+		dst = append(dst, markForgetsIDs)
 	}
 	return dst
 }
+
+// markForgetsIDs ends the state record of a group that has opted out of used ids.
+const markForgetsIDs = 1
 
 func (m *Machine) decodeState(src []byte) error {
 	if len(src) == 0 || src[0] < FirstFormat {
@@ -116,7 +126,13 @@ func (m *Machine) decodeState(src []byte) error {
 		if len(d.Rest()) > 0 && m.format >= FormatTenants {
 			m.retention.SetTicked(int64(d.UpTo(keyspace.MaxCounter)))
 		}
-		if m.incarnation == 0 && m.settings == 0 && m.retention.Ticked() == 0 {
+		if len(d.Rest()) > 0 && m.format >= FormatSafety {
+			m.forgetsIDs = true
+			if d.Byte() != markForgetsIDs {
+				d.Fail()
+			}
+		}
+		if m.incarnation == 0 && m.settings == 0 && m.retention.Ticked() == 0 && !m.forgetsIDs {
 			d.Fail()
 		}
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 
 	"lockstep/engine/dedup"
@@ -81,6 +82,8 @@ type Machine struct {
 	settings    uint64 // version of the group's settings; 0: there were none
 	sessions    dedup.Sessions
 	outcomes    dedup.Outcomes
+	used        dedup.Used
+	forgetsIDs  bool // the settings have opted out of used
 	tasks       tasks
 	access      callers // who may do what
 	drops       drops
@@ -137,6 +140,8 @@ type Position struct {
 	// KeyRetentionMillis is the retention period of clients' keys.
 	Settings           uint64
 	KeyRetentionMillis int64
+	// ForgetsIDs means that an id is free again when its outcome ends, because the settings say so.
+	ForgetsIDs bool
 	// Access is the version of the access table, 0 if there was none. AccessPrint is a
 	// hash that identifies its content.
 	Access, AccessPrint uint64
@@ -166,7 +171,7 @@ func (m *Machine) Position() Position {
 	return Position{
 		Index: m.index, Revision: m.revision, NowMillis: m.nowMillis, StampMillis: m.retention.LastStamp(), Schema: m.schema, Language: m.language,
 		Digest: m.digest, KeyWindowMillis: m.retention.WindowMillis(), Incarnation: m.incarnation,
-		Settings: m.settings, KeyRetentionMillis: m.retention.Span(),
+		Settings: m.settings, KeyRetentionMillis: m.retention.Span(), ForgetsIDs: m.forgetsIDs,
 		Access: m.access.version, AccessPrint: m.access.print, Feed: m.feed.Extent().On, Format: m.format,
 		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(), FilesDueMillis: m.filesDue,
 		ClockMillis: m.retention.Clock(), TickWaitMillis: m.tickWait(),
@@ -186,7 +191,7 @@ func (m *Machine) Answers() []Applied {
 
 // Warm reads more existing keys into the filters.
 func (m *Machine) Warm() error {
-	if err := m.outcomes.Warm(); err != nil {
+	if err := errors.Join(m.outcomes.Warm(), m.used.Warm()); err != nil {
 		return fmt.Errorf("read the stored ids into the filters: %w", err)
 	}
 	return nil

@@ -30,6 +30,7 @@ const (
 	ruleDependants = "a schema change names what it breaks, and no reference passes to a namesake"
 	rulePositions  = "a position or version means one state"
 	rulePauses     = "holds and pauses cover everything"
+	ruleOnce       = "a chosen id commits once, however late it comes again"
 )
 
 // Callers use rows, topics, timers and files on every path, between schema changes, holds, barriers,
@@ -94,10 +95,12 @@ type mixState struct {
 	expired      map[any]bool // the seats that were read as absent
 	seats        []int
 	paused       bool
+	paid         []string // the chosen ids that have committed
 }
 
 func (s mixState) clone() mixState {
 	s.holds, s.seats = slices.Clone(s.holds), slices.Clone(s.seats)
+	s.paid = slices.Clone(s.paid)
 	s.calls, s.meant, s.expired = maps.Clone(s.calls), maps.Clone(s.meant), maps.Clone(s.expired)
 	return s
 }
@@ -127,6 +130,9 @@ func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 	}
 	if format >= engine.FormatTenants {
 		actions = append(actions, m.bookRoom, m.bookRoom, m.erase)
+	}
+	if format >= engine.FormatSafety {
+		actions = append(actions, m.payOnce, m.payOnce)
 	}
 	for m.step = range 500 {
 		before, barrier := m.contents(), m.barrier

@@ -36,8 +36,13 @@ func TableEnd(first []byte) []byte {
 		case first[0] < b.space:
 			return []byte{b.space}
 		case first[0] == b.space:
-			return b.tableEnd(first)
+			if end := b.tableEnd(first); end != nil {
+				return end
+			}
 		}
+	}
+	if first[0] < keyspace.Used { // those keys are spread evenly, so an SSTable with one of them overlaps all
+		return []byte{keyspace.Used}
 	}
 	return nil
 }

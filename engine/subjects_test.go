@@ -100,7 +100,7 @@ func TestSubjectsHaveKeySpacesOfTheirOwn(t *testing.T) {
 			t.Errorf("%s has no key space: begin its keys with %#x, the next free byte, and list that in spaces", s.name, free)
 		}
 		for _, space := range s.spaces {
-			if space <= keyspace.Packed || space >= keyspace.End {
+			if space <= keyspace.Packed || space >= keyspace.Used {
 				t.Errorf("%s has the key space %#x, which the engine uses: take %#x, the next free byte", s.name, space, free)
 			} else if owners[space] != "" {
 				t.Errorf("%s has the key space %#x, which %s uses: take %#x, the next free byte", s.name, space, owners[space], free)

@@ -69,6 +69,7 @@ func topicEnvAt(pos Position, r *dedup.Retention, c *program.Compiled, groupStar
 	return topic.Env{
 		Schema: c, MessageSpace: keyspace.Messages, StateSpace: keyspace.Topics,
 		Guards: pos.Format >= FormatGuards, KeepsMark: pos.Format >= FormatTenants, Recreated: groupStart > 0,
+		Safe: pos.Format >= FormatSafety, KeepsUsedIDs: pos.KeepsUsedIDs(),
 		Revision: pos.Revision, Incarnation: pos.Incarnation,
 		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.Clock() - r.Ticked(), TickedMillis: r.Ticked(), KeepIDsMillis: r.KeepMillis(),
 	}

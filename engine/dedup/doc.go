@@ -17,6 +17,8 @@
 // [Retention] decides how long outcomes stay. It groups them into buckets by a clock of its own, and
 // a bucket is dropped as a whole. Ticks move that clock in a quiet group (ticks.go).
 //
+// [Used] keeps a hash of each committed id that a caller chose, so that it stays used when its outcome has gone.
+//
 // # What it never does
 //
 // It reads no clock: time comes from the entries. Filters and the timing of commits

@@ -162,22 +162,6 @@ func (r *Reader) Assign() (Assign, error) {
 	return a, r.bad
 }
 
-func (r *Reader) Settings() (Settings, error) {
-	var s Settings
-	s.Origin, s.TimeMillis = r.origin()
-	s.Version = r.uvarint("version")
-	kept := r.uvarint("key retention")
-	if r.bad == nil && (s.Version == 0 || s.Version > math.MaxInt64) {
-		r.fail("version")
-	}
-	if r.bad == nil && (kept < MinKeyRetentionMillis || kept > MaxKeyRetentionMillis) {
-		r.fail("key retention")
-	}
-	s.KeyRetentionMillis = int64(kept)
-	r.end()
-	return s, r.bad
-}
-
 // Access decodes an access table, which refers to the input.
 func (r *Reader) Access() (Access, error) {
 	var a Access

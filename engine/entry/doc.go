@@ -28,7 +28,7 @@
 //	reason     = 1 normal | 2 recovery | 3 maintenance | 4 shutdown
 //	access     = proposer:8 sequence time_ms version table
 //	incarnation = proposer:8 sequence time_ms number
-//	settings   = proposer:8 sequence time_ms version key_retention_ms
+//	settings   = proposer:8 sequence time_ms version key_retention_ms [forgets_ids:1]
 //	feed       = proposer:8 sequence time_ms
 //	format     = proposer:8 sequence time_ms version
 //	begin      = proposer:8 sequence time_ms revision epoch

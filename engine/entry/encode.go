@@ -19,6 +19,9 @@ const (
 // flagPurge follows the other fields of a Restore, and is absent otherwise.
 const flagPurge = 1
 
+// flagForgetsIDs follows the other fields of Settings, and is absent otherwise.
+const flagForgetsIDs = 1
+
 func AppendBatch(dst []byte, b *Batch) []byte {
 	for i := range b.Items {
 		b.Called = b.Called || b.Items[i].ID.Caller != ""
@@ -166,7 +169,11 @@ func (a *Assign) append(dst []byte) []byte {
 
 func (s *Settings) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindSettings)), s.Origin, s.TimeMillis)
-	return binary.AppendUvarint(binary.AppendUvarint(dst, s.Version), uint64(s.KeyRetentionMillis))
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, s.Version), uint64(s.KeyRetentionMillis))
+	if s.ForgetsIDs {
+		dst = append(dst, flagForgetsIDs)
+	}
+	return dst
 }
 
 func (a *Access) append(dst []byte) []byte {

@@ -169,6 +169,8 @@ type Settings struct {
 	Version uint64
 	// KeyRetentionMillis is how long clients' keys are retained.
 	KeyRetentionMillis int64
+	// ForgetsIDs frees an id when its outcome ends. It needs format 10.
+	ForgetsIDs bool
 }
 
 // Access replaces the group's access table.

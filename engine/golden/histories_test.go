@@ -63,6 +63,7 @@ var histories = []history{
 	{"erasures", makeErasures},
 	{"conversions", makeConversions},
 	{"lineages", makeLineages},
+	{"used-ids", makeUsedIDs},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

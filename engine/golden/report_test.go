@@ -150,6 +150,8 @@ func replyLine(v *outcome.Reply, id string) string {
 		return id + " is deferred"
 	case outcome.Fenced:
 		return id + " is from a former holder"
+	case outcome.Used:
+		return id + " was used long ago"
 	case outcome.Held:
 		return "held: " + v.Outcome.Message
 	}

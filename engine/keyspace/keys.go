@@ -22,6 +22,8 @@ const (
 	// Later subjects declare their spaces in their own packages, from 0x0e on. A test of
 	// engine names the next free one.
 
+	Used = 0xf0 // hashes of the committed ids that callers chose
+
 	End = 0xff // comes after every space
 )
 

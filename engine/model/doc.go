@@ -33,6 +33,7 @@
 //   - procedures as text, which become steps before they are ordered
 //   - errors of documents that are rejected before they are ordered, except for private procedures
 //   - callers with their rights and task tokens, prepared parts, imports and pauses
+//   - the end of outcomes: the model keeps them all, and so never runs an id twice either
 //   - cron, the retention and size of topics, and leases that end
 //
 // Only tests import this package.

@@ -34,6 +34,8 @@ const (
 	Held Kind = 7
 	// Fenced: its caller is a former holder of a task. It had no effect, and its id is still free.
 	Fenced Kind = 8
+	// Used: its id has committed, and that outcome has ended. It had no effect. Only format 10 gives this reply.
+	Used Kind = 9
 )
 
 // The codes of the reply Held.
@@ -62,7 +64,7 @@ func AppendReply(dst []byte, v *Reply) []byte {
 // DecodeReply decodes the reply to an item at the start of src. The result refers to
 // src.
 func DecodeReply(src []byte, id entry.ID) (v Reply, rest []byte, err error) {
-	if len(src) == 0 || src[0] < byte(Executed) || src[0] > byte(Fenced) || src[0] == byte(Deferred) {
+	if len(src) == 0 || src[0] < byte(Executed) || src[0] > byte(Used) || src[0] == byte(Deferred) {
 		return Reply{}, nil, fmt.Errorf("%w: kind of reply", ErrCorrupt)
 	}
 	v.Kind, rest = Kind(src[0]), src[1:]

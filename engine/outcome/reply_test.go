@@ -21,3 +21,10 @@ func TestFencedReachesOtherRouters(t *testing.T) {
 		t.Errorf("got %+v, rest %x, error %v", got, rest, err)
 	}
 }
+
+func TestUsedReachesOtherRouters(t *testing.T) {
+	got, rest, err := DecodeReply(AppendReply(nil, &Reply{Kind: Used}), entry.ID{})
+	if err != nil || len(rest) > 0 || got.Kind != Used {
+		t.Errorf("got %+v, rest %x, error %v", got, rest, err)
+	}
+}

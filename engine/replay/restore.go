@@ -54,6 +54,8 @@ type Restoration struct {
 	// Continues means that the group stays the same, as in a recovery, because all others are restored
 	// with it. Otherwise it becomes a fork.
 	Continues bool
+	// SkipsNumbers lets the sequences jump like the revisions, because transactions after the restored point may have issued numbers.
+	SkipsNumbers bool
 	// GuardRewrite may wrap the reader of the state while Home.NoHistory or an erasure has it written anew, which takes
 	// as much disk space again. An error of that reader ends the restore. It may be nil.
 	GuardRewrite func(io.Reader) io.Reader
@@ -245,7 +247,9 @@ func (r *run) newIncarnation() (_ *Restored, err error) {
 			return nil, err
 		}
 	}
+	var breaks int64
 	for {
+		breaks++
 		pos := r.recorded.Position()
 		next := entry.Incarnation{TimeMillis: r.into.BegunMillis, Number: pos.Incarnation + 1}
 		if _, err := r.recorded.apply(entry.Raw{Index: pos.Index + 1, Cmd: entry.Encode(&next)}); err != nil {
@@ -255,7 +259,7 @@ func (r *run) newIncarnation() (_ *Restored, err error) {
 			break
 		}
 	}
-	if err := r.moveHome(); err != nil {
+	if err := r.moveHome(breaks); err != nil {
 		return nil, err
 	}
 	pos := r.recorded.Position()
@@ -268,9 +272,13 @@ func (r *run) newIncarnation() (_ *Restored, err error) {
 	return &Restored{Report: r.report, Incarnation: pos.Incarnation, Revision: pos.Revision, History: history}, nil
 }
 
-// moveHome adapts the state to its new group.
-func (r *run) moveHome() error {
+// moveHome adapts the state to its new group. breaks counts the incarnations since the recorded one.
+// An earlier restore of the same recording has issued numbers too, so sequences skip some for each.
+func (r *run) moveHome(breaks int64) error {
 	home := r.into.Home
+	if r.into.SkipsNumbers {
+		home.SkipNumbers = breaks * engine.LostNumbers
+	}
 	home.Fork = !r.into.Continues
 	// The files of the initial state still have what a later erasure has removed from the group's own.
 	hasErased, err := r.recorded.hasErasedAfter(r.report.From.Revision)

@@ -109,7 +109,7 @@ func (c *consumer) removeDead(d *deadCopy) {
 	c.countDead(-d.size())
 }
 
-// expireLetter deletes the consumer's copy of a dead letter that leaves this topic.
+// expireLetter deletes the consumer's copy of a dead letter that leaves this topic. Only formats before 10 do that.
 func (l *log) expireLetter(letter *Message) {
 	c, err := l.tx.consumer(Ref{letter.Dead.Topic, letter.Dead.Consumer})
 	if err != nil {

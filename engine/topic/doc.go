@@ -17,7 +17,7 @@
 //
 // A message skips the states that it does not need. It is blocked while an earlier message with
 // its key is pending (line.go). A consumer keeps a copy of each dead message, so these don't hold back
-// retention. The copy is deleted when the dead letter leaves its topic; without a dead letter it stays.
+// retention. The copy stays until Redrive or Discard, even if its dead letter has left its topic.
 //
 // # Time
 //

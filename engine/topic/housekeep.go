@@ -110,7 +110,7 @@ func (l *log) trim(needed uint64) {
 				return
 			}
 			for i := range s.messages {
-				if m := &s.messages[i]; m.Dead != nil {
+				if m := &s.messages[i]; m.Dead != nil && !l.tx.Safe {
 					l.expireLetter(m)
 				}
 			}

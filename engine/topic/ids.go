@@ -20,14 +20,18 @@ type Sender struct {
 
 // idUse records that a message has an id.
 type idUse struct {
-	offset uint64
-	by     Sender
+	offset  uint64
+	by      Sender
+	content string // from contentOf; empty before format 10
 }
 
 func (u *idUse) fields(c *record.Codec) {
 	record.Numbers(c, &u.offset)
-	if u.by.Name != "" || c.More() {
+	if u.by.Name != "" || u.content != "" || c.More() {
 		record.Texts(c, &u.by.Name, &u.by.Claims)
+	}
+	if u.content != "" || c.More() {
+		record.Texts(c, &u.content)
 	}
 }
 
@@ -38,7 +42,8 @@ func (s Sender) laterName(id string) string { return "\xff" + s.Name + "\x00" + 
 func (l *log) findID(id string) (name string, use idUse, used bool) {
 	sender := l.tx.Sender
 	if sender.Name == "" {
-		return id, idUse{}, l.tx.get(subkey(l.state, keyID, id), &use)
+		used = l.tx.get(subkey(l.state, keyID, id), &use)
+		return id, idUse{content: use.content}, used // claims don't count without a caller
 	}
 	later := sender.laterName(id) // it outlasts the first sender's record
 	if l.tx.get(subkey(l.state, keyID, later), &use) {
@@ -57,10 +62,20 @@ func (l *log) claimID(m *Message, offset uint64) (name string, err error) {
 	if access.ClaimsDiffer(earlier.by.Claims, l.tx.Sender.Claims) {
 		return "", access.OtherClaims("the message id " + quote(m.ID))
 	}
+	use := idUse{offset: offset, by: l.tx.Sender}
+	if l.tx.Safe {
+		use.content = l.contentOf(m)
+	}
+	if used && earlier.content != "" && earlier.content != use.content {
+		return "", otherMessage(m.ID)
+	}
 	if used {
 		return "", nil
 	}
-	l.tx.put(subkey(l.state, keyID, name), &idUse{offset, l.tx.Sender})
+	if err := l.markUsed(m.ID); err != nil {
+		return "", err
+	}
+	l.tx.put(subkey(l.state, keyID, name), &use)
 	if name != m.ID || l.mayBeGenerated(m.ID) {
 		m.ID = l.distinctID(m.ID, offset)
 	}

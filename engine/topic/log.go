@@ -75,7 +75,7 @@ func (tx *txn) open(t *schema.Topic) *log {
 	l := &log{
 		Topic: t, tx: tx,
 		messages: binary.BigEndian.AppendUint32([]byte{tx.MessageSpace}, t.ID),
-		state:    binary.BigEndian.AppendUint32([]byte{tx.StateSpace}, t.ID),
+		state:    tx.statePrefix(t),
 	}
 	l.ids.bind(tx, l.state, keyIDsByAge)
 	l.garbage.bind(tx, l.state, keyGarbage)

@@ -29,8 +29,11 @@ type Env struct {
 
 	Guards    bool  // the group has format 7
 	KeepsMark bool  // the group has format 9; see PauseMark
+	Safe      bool  // the group has format 10
 	Recreated bool  // an earlier group had its name
 	Parts     Parts // nil: they hold nothing
+	// KeepsUsedIDs means that an id stays used after its record has ended.
+	KeepsUsedIDs bool
 	// Paused reports whether the group's timers are paused. Old messages then stay. It may be nil.
 	Paused func() (bool, error)
 
@@ -46,6 +49,7 @@ const (
 	keyConsumer = 'c' // name → consumer
 	keyID       = 'i' // a sender's id → idUse
 	keyIDsByAge = 'a' // queue of lists of those ids
+	keyUsed     = 'u' // the hash of a sender's id → 0
 	keyGarbage  = 'g' // queue of areas that nobody uses any more
 	keyArea     = 'z' // number of an area, then one of the bytes below
 
@@ -158,6 +162,11 @@ func (tx *txn) scan(prefix, from []byte, visit func(key, raw []byte) bool) {
 		tx.charge(nextCost, key, raw)
 		return visit(key, raw)
 	}))
+}
+
+// statePrefix begins the keys of a topic's state.
+func (e *Env) statePrefix(t *schema.Topic) []byte {
+	return binary.BigEndian.AppendUint32([]byte{e.StateSpace}, t.ID)
 }
 
 // declared returns the topics of the schema.

@@ -20,6 +20,9 @@ type Host interface {
 	record.Store
 	// Retain stores an outcome at the present revision.
 	Retain(o outcome.Outcome)
+	// MarkUsed remembers a committed id beyond its outcome. IsUsed finds that, for an id without an outcome.
+	MarkUsed(id entry.ID)
+	IsUsed(id entry.ID) (bool, error)
 	// Decide applies or discards the group's own parts.
 	Decide(d participant.Decide) (participant.Decided, error)
 	// Run executes a part within the present item. A part that meets a mark gives a *program.Abort.
@@ -145,7 +148,11 @@ func (c *Coordinator) mayBegin(r *Record) error {
 	if err := c.checkID(r); err != nil {
 		return err
 	}
-	switch {
+	switch used, err := c.host.IsUsed(r.ID); {
+	case err != nil:
+		return err
+	case used:
+		return refuse(entry.CodeIDUsed)
 	case r.Revision < c.fence:
 		return refuse(CodeStale)
 	case len(c.open) >= maxOpen || c.bytes >= maxOpenBytes:
@@ -292,6 +299,9 @@ func (c *Coordinator) retire(r *Record) {
 	o := outcome.Outcome{ID: r.ID, Fingerprint: r.Fingerprint, Committed: r.Status == Committed, Result: []byte("null")}
 	if f := r.Failure; f != nil {
 		o.Code, o.Step, o.Message = f.Code, f.Step, f.Message
+	}
+	if o.Committed {
+		c.host.MarkUsed(r.ID)
 	}
 	c.host.Retain(o)
 	c.host.Retain(outcome.Outcome{ID: detailsID(r.ID), Committed: true, Result: r.Encode()})

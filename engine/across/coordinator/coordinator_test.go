@@ -28,6 +28,8 @@ type memory struct {
 func (m *memory) Get(key []byte) ([]byte, error) { return m.records[string(key)], nil }
 func (m *memory) Set(key, record []byte)         { m.records[string(key)] = record }
 func (m *memory) Retain(o outcome.Outcome)       { m.outcomes[o.ID] = o }
+func (m *memory) MarkUsed(entry.ID)              {}
+func (m *memory) IsUsed(entry.ID) (bool, error)  { return false, nil }
 func (m *memory) Now() (int64, uint64)           { return m.now, m.incarnation }
 
 func (m *memory) Scan(prefix, _ []byte, visit func(key, record []byte) bool) error {

@@ -1,0 +1,63 @@
+package golden
+
+import (
+	"fmt"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/topic"
+)
+
+// makeUsedIDs returns a group that gets format 10, opts out of used ids for a while, and gets its ids again at all ages.
+func makeUsedIDs(t testing.TB) *primary {
+	c := &courier{primary: newPrimary(t, 71, 1000)}
+	c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatTenants}))
+	c.schema("topics: {mail: {retain: {age: 10s}}, dead: {retain: {age: 10s}}}", nil)
+	configure := func(version uint64, forgets bool) {
+		c.order(entry.Encode(&entry.Settings{
+			Origin: c.origin(), TimeMillis: c.now, Version: version, KeyRetentionMillis: entry.MinKeyRetentionMillis, ForgetsIDs: forgets,
+		}))
+	}
+	housekeep := func(name string) program.Typed { return program.NewOperation("topic.housekeep", []string{name}).Own() }
+	configure(1, false)
+	reader := topic.Ref{Topic: "mail", Consumer: "reader"}
+	c.operate(topic.PutConsumer(reader, topic.Config{Attempts: 1, LeaseMillis: 1000, DeadLetters: "dead"}, topic.From{}))
+	kinds, codes := map[outcome.Kind]bool{}, map[string]bool{}
+	for i := range 400 {
+		switch i {
+		case 60:
+			c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatSafety}))
+		case 250:
+			configure(2, true)
+		case 290:
+			configure(3, false)
+		}
+		id := fmt.Sprint("invoice-", c.rng.IntN(i/2+1))
+		if i%7 == 0 {
+			id = fmt.Sprintf("c-%022d", c.rng.IntN(20))
+		}
+		it := c.item(`{"steps": [], "return": "tx.revision"}`)
+		it.ID = entry.ID{Key: id}
+		b := entry.Batch{Origin: c.origin(), TimeMillis: c.now, SchemaVersion: c.Compiled().Version, Items: []entry.Item{it, it}}
+		kinds[c.order(entry.AppendBatch(nil, &b))[0].Kind] = true
+		message := topic.Draft{ID: id, Value: fmt.Appendf(nil, `{"n":%d}`, c.rng.IntN(4)/3)}
+		codes[c.operate(topic.Append("mail", []topic.Draft{message})).Code] = true
+		if i%5 == 0 {
+			c.operate(topic.Receive(reader, 10, 0))
+			c.operate(housekeep("mail"))
+			c.operate(housekeep("dead"))
+		}
+		if i%80 == 79 {
+			c.operate(topic.Redrive(reader, 0))
+			c.checkpoint()
+		}
+	}
+	if !kinds[outcome.Used] || !kinds[outcome.Duplicate] || !codes[entry.CodeIDUsed] || !codes[access.CodeReused] {
+		t.Errorf("only the replies %v and the codes %v occur", kinds, codes)
+	}
+	return c.primary
+}
