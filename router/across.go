@@ -332,6 +332,8 @@ func acrossProblem(err error) (p *api.Problem) {
 		return &api.Problem{Code: "unknown_group", Detail: err.Error()}
 	case errors.Is(err, driver.ErrKeyReused):
 		return keyReused(access.Who{})
+	case errors.Is(err, driver.ErrIDUsed):
+		return idUsed()
 	case errors.Is(err, driver.ErrUnknown):
 		return &api.Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; ask the group that you sent it to, or send the same document there again"}
 	case errors.Is(err, driver.ErrNotPrepared):

@@ -411,6 +411,8 @@ func (c *call) end() *api.Problem {
 		p = ProblemOf(c.answer.Err)
 	case c.answer.Reply.Kind == outcome.KeyReused:
 		p = keyReused(c.who)
+	case c.answer.Reply.Kind == outcome.Used:
+		p = idUsed()
 	case c.answer.Reply.Kind == outcome.Fenced:
 		p = api.Fenced(c.group.name, c.who)
 	case c.answer.Reply.Kind == outcome.Expired:

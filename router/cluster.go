@@ -149,6 +149,8 @@ type View interface {
 	Drops() ([]engine.Drop, error)
 	// Outcome looks up a transaction's recorded outcome.
 	Outcome(id entry.ID) (outcome.Outcome, bool, error)
+	// IsUsed reports whether an id without an outcome has committed once.
+	IsUsed(id entry.ID) (bool, error)
 	// Across returns the record of a transaction that the group coordinates, or nil.
 	Across(id entry.ID) (*coordinator.Record, error)
 	// Coordinated lists the unfinished ones.

@@ -369,6 +369,8 @@ func (v *fakeView) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *prog
 	return a, nil, nil
 }
 
+func (v *fakeView) IsUsed(entry.ID) (bool, error) { return false, nil }
+
 func (v *fakeView) Outcome(id entry.ID) (outcome.Outcome, bool, error) {
 	o, ok := v.outcomes[id]
 	return o, ok, nil

@@ -125,7 +125,7 @@ func (c *call) recordedIn(v View) (bool, *api.Problem) {
 	case err != nil:
 		return false, ReadFailed(err)
 	case !found:
-		return false, nil
+		return c.usedIn(v)
 	}
 	kind := outcome.Duplicate
 	if !o.Fingerprint.Matches(c.req.Item.Fingerprint) || access.ClaimsDiffer(o.Sender.Claims, c.who.User().ClaimsDigest()) {
@@ -133,4 +133,18 @@ func (c *call) recordedIn(v View) (bool, *api.Problem) {
 	}
 	c.answer = order.Answer{Reply: outcome.Reply{Kind: kind, Outcome: o}}
 	return true, nil
+}
+
+// usedIn is recordedIn for an id that has no outcome any more.
+func (c *call) usedIn(v View) (bool, *api.Problem) {
+	id := c.req.Item.ID
+	id.Caller = c.who.Name
+	used, err := v.IsUsed(id)
+	if err != nil {
+		return false, ReadFailed(err)
+	}
+	if used {
+		c.answer = order.Answer{Reply: outcome.Reply{Kind: outcome.Used}}
+	}
+	return used, nil
 }

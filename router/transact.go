@@ -195,7 +195,7 @@ func (s *Server) getOutcome(rq *Request) *api.Problem {
 		pending = false // it finished meanwhile, so look again
 	}
 	if !pending {
-		return noOutcome(rq)
+		return missingOutcome(rq, f, id)
 	}
 	out := s.getBuffer()
 	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.Arg)

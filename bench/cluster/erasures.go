@@ -47,6 +47,14 @@ func (c *Cluster) KeepIDs(ctx context.Context, group string, retention time.Dura
 	return nil
 }
 
+// ForgetIDs lets a group opt out of used ids.
+func (c *Cluster) ForgetIDs(ctx context.Context, group string) error {
+	if _, err := c.client.PutGroupSettings(ctx, group, []byte(`{"used_ids": "forget"}`)); err != nil {
+		return fmt.Errorf("setting used_ids of %s: %w", group, err)
+	}
+	return nil
+}
+
 // AsErasure decodes the answer of Client.Erase or Client.Erasure.
 func AsErasure(doc json.RawMessage, err error) (api.Erasure, error) {
 	var e api.Erasure

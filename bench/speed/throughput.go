@@ -48,6 +48,8 @@ type ThroughputConfig struct {
 	Warmup      time.Duration  // time before the measurement
 	Duration    time.Duration  // measured time
 	Repeat      int            // number of runs, one after another; 0: one
+	UsedIDs     int64          // the warm-up goes on until this many transactions have committed, each under an id that the bench chose
+	ForgetIDs   bool           // the groups opt out of used ids, for a comparison
 	Seed        uint64         // determines the transactions
 
 	// Progress receives messages about the progress; nil: none. It must return quickly.
@@ -116,6 +118,10 @@ func (cfg *ThroughputConfig) validate() error {
 		return fmt.Errorf("consistency %q: there are %v", cfg.Consistency, load.Consistencies())
 	case cfg.Rate < 0 || cfg.Rate > 1e7:
 		return fmt.Errorf("rate %v: must be above 0, and at most 10 million per second", cfg.Rate)
+	case cfg.UsedIDs < 0:
+		return fmt.Errorf("used ids %d: must not be negative", cfg.UsedIDs)
+	case (cfg.UsedIDs > 0 || cfg.ForgetIDs) && (cfg.clientName() != "" || cfg.kind.Reads):
+		return errors.New("only transactions on plain connections have chosen ids: leave --client and --program out, and take a workload without reads")
 	case cfg.Repeat > load.MaxRepeat:
 		return fmt.Errorf("repeat %d: must be 1 to %d", cfg.Repeat, load.MaxRepeat)
 	case cfg.kind.SQL && (cfg.Batch > 1 || cfg.clientName() != ""):
@@ -277,6 +283,9 @@ func (cfg *ThroughputConfig) run(ctx context.Context, f *workloadRun) (*Throughp
 
 // windows makes all measurements.
 func (cfg *ThroughputConfig) windows(ctx context.Context, f *workloadRun) (all []*measurement, err error) {
+	if err := cfg.useIDs(ctx, f); err != nil {
+		return nil, err
+	}
 	warmup := cfg.Warmup
 	for i := range cfg.Repeat {
 		from := time.Now().Add(warmup)

@@ -135,7 +135,7 @@ func (t *takeover) takeOver(ctx context.Context) error {
 	g.Go(func() error {
 		defer func() { t.completed = time.Now() }()
 		return t.order(running, "failing over", func(ctx context.Context) (json.RawMessage, error) {
-			return operator.Failover(ctx, t.west.name, plan.Token, "bench", false)
+			return operator.FailoverWith(ctx, t.west.name, plan.Token, client.RecoverOptions{By: "bench", ReviveAccess: true})
 		})
 	})
 	for i, group := range groups {

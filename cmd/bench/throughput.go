@@ -93,6 +93,8 @@ and their distribution, and checks that no update is lost.`,
 	f.Float64Var(&cfg.Rate, "rate", 0, "transactions and reads to start per second, without waiting for answers (default: closed loop)")
 	f.DurationVar(&cfg.Warmup, "warmup", 2*time.Second, "warm-up time before measuring")
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time")
+	f.Int64Var(&cfg.UsedIDs, "used-ids", 0, "warm up until this many transactions have committed, each under a chosen id")
+	f.BoolVar(&cfg.ForgetIDs, "forget-ids", false, "set used_ids=forget, to compare with a run without this flag")
 	f.IntVar(&cfg.Repeat, "repeat", 1, "number of runs; the result shows medians and their spread")
 	return cmd
 }

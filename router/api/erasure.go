@@ -19,6 +19,8 @@ type Erasure struct {
 
 	Nodes   []NodeErasure `json:"nodes"`
 	Remains []Remainder   `json:"remains"`
+	// KeepsIDHashes means that the hashes of committed ids stay, because the setting used_ids is keep.
+	KeepsIDHashes bool `json:"keeps_id_hashes,omitempty"`
 }
 
 // The statuses of an Erasure, in their order.

@@ -137,6 +137,7 @@ var rules = [...]rule{
 	{"checksum_mismatch", 422, "The content doesn't have the given hash", false, notApplied, false},
 	{"invalid", 422, "The request is not valid", false, notApplied, false},
 	{"idempotency_key_reused", 422, "The id was used with another document", false, notApplied, false},
+	{"id_used", 422, "The id was used, and nothing ran now", false, OutcomeUnknown, false},
 	{"overloaded", 429, "Too many requests are waiting", true, notApplied, true},
 	{"header_too_large", 431, "The request headers are too large", false, notApplied, false},
 	{"internal", 500, "Internal server error", false, OutcomeUnknown, false},

@@ -64,6 +64,8 @@ type RestoreSpec struct {
 	OfCluster bool
 	// NoHistory leaves out all that the recorded state has of the past.
 	NoHistory bool
+	// KeepSequences keeps the sequences from jumping.
+	KeepSequences bool
 }
 
 // Restored describes a restored group.
@@ -108,6 +110,8 @@ type RecoveryPlan struct {
 	MayBeLost []LostRevisions `json:"may_be_lost"`
 	// Saved is nil unless the cluster's backup is known to have the group's log. It needs format 9.
 	Saved *SavedLog `json:"saved,omitempty"`
+	// MayReviveAccess means that revoked tokens may work again, which the order must confirm.
+	MayReviveAccess bool `json:"may_revive_access,omitempty"`
 	// Warnings are shown to the operator.
 	Warnings []string `json:"warnings"`
 }
@@ -139,6 +143,12 @@ type RecoveryOrder struct {
 	Token string `json:"token"`
 	// By is who decided, for the record.
 	By string `json:"by,omitempty"`
+	// Resume leaves schedules, delayed calls and push consumers running.
+	Resume bool `json:"resume,omitempty"`
+	// KeepSequences keeps the sequences from jumping.
+	KeepSequences bool `json:"keep_sequences,omitempty"`
+	// ReviveAccess confirms that revoked tokens may work again.
+	ReviveAccess bool `json:"revive_access,omitempty"`
 }
 
 // RecoveryResult is a group that was rebuilt.

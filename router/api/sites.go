@@ -48,6 +48,8 @@ type FailoverPlan struct {
 	// Groups has the catalog, named system, and each group of which the site has a replica.
 	Groups   []KeptGroup `json:"groups"`
 	Warnings []string    `json:"warnings"`
+	// MayReviveAccess means that revoked tokens may work again, which the order must confirm.
+	MayReviveAccess bool `json:"may_revive_access,omitempty"`
 }
 
 // KeptGroup says how much of a group a failover keeps at least.
@@ -65,8 +67,6 @@ type KeptGroup struct {
 // FailoverOrder approves a FailoverPlan.
 type FailoverOrder struct {
 	RecoveryOrder
-	// Resume leaves schedules, delayed calls and push consumers running.
-	Resume bool `json:"resume,omitempty"`
 }
 
 // Overridden lists the nodes whose fence an operator has opened.

@@ -18,6 +18,8 @@ type RecoveryPlan struct {
 	Copies    []SurvivingCopy `json:"copies"`
 	MayBeLost []LostRevisions `json:"may_be_lost"`
 	Warnings  []string        `json:"warnings"`
+	// MayReviveAccess means that the recovery needs RecoverOptions.ReviveAccess.
+	MayReviveAccess bool `json:"may_revive_access"`
 
 	Raw json.RawMessage `json:"-"`
 }
@@ -58,5 +60,27 @@ func (c *Client) RecoveryPlan(ctx context.Context, group string) (*RecoveryPlan,
 // Recover rebuilds a group according to the plan with that token, and waits until the group accepts
 // updates. by is the name of the person who decided. It can be called again to continue waiting.
 func (c *Client) Recover(ctx context.Context, group, token, by string) (json.RawMessage, error) {
-	return c.administer(ctx, http.MethodPost, groupPath(group, "recover"), nil, map[string]string{"token": token, "by": by})
+	return c.RecoverWith(ctx, group, token, RecoverOptions{By: by})
+}
+
+// RecoverOptions are the choices in a recovery or a site's failover. The zero value repeats nothing that was lost.
+type RecoverOptions struct {
+	// By is the name of the person who decided.
+	By string `json:"by"`
+	// Resume leaves schedules, delayed calls and push consumers running.
+	Resume bool `json:"resume,omitempty"`
+	// KeepSequences keeps the sequences from jumping, so they may issue a number twice.
+	KeepSequences bool `json:"keep_sequences,omitempty"`
+	// ReviveAccess confirms that revoked tokens may work again, if the plan says so.
+	ReviveAccess bool `json:"revive_access,omitempty"`
+}
+
+type recoveryOrder struct {
+	Token string `json:"token"`
+	RecoverOptions
+}
+
+// RecoverWith is Recover with further choices.
+func (c *Client) RecoverWith(ctx context.Context, group, token string, o RecoverOptions) (json.RawMessage, error) {
+	return c.administer(ctx, http.MethodPost, groupPath(group, "recover"), nil, recoveryOrder{token, o})
 }

@@ -38,7 +38,12 @@ func (c *Client) FailoverPlan(ctx context.Context, site string) (json.RawMessage
 // Failover executes the plan with that token. by is the name of the person who decided. Without
 // resume, timers and push consumers are paused. It can be called again to continue waiting.
 func (c *Client) Failover(ctx context.Context, site, token, by string, resume bool) (json.RawMessage, error) {
-	return c.administer(ctx, http.MethodPost, sitePath(site, "failover"), nil, map[string]any{"token": token, "by": by, "resume": resume})
+	return c.FailoverWith(ctx, site, token, RecoverOptions{By: by, Resume: resume})
+}
+
+// FailoverWith is Failover with further choices.
+func (c *Client) FailoverWith(ctx context.Context, site, token string, o RecoverOptions) (json.RawMessage, error) {
+	return c.administer(ctx, http.MethodPost, sitePath(site, "failover"), nil, recoveryOrder{token, o})
 }
 
 // OverrideFence lets a site serve that has started while the other one doesn't answer.

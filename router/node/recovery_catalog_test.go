@@ -19,7 +19,7 @@ import (
 func (m *member) recoverCatalog() (p api.RecoveryPlan) {
 	m.t.Helper()
 	p = m.plan("system")
-	order := fmt.Sprintf(`{"token": %q, "by": "somebody"}`, p.Token)
+	order := fmt.Sprintf(`{"token": %q, "by": "somebody", "revive_access": %t}`, p.Token, p.MayReviveAccess)
 	for range 2 { // repeating the request changes nothing
 		if text := m.must("POST", "/v1/groups/system/recover", order); !strings.Contains(text, `"status":"recovered"`) {
 			m.t.Fatalf("the catalog: %s", text)

@@ -61,7 +61,7 @@ func (m *member) rebuild(group string) {
 			return errors.New(text)
 		}
 		decode(m.t, text, &p)
-		status, _, text = m.ask("POST", "/v1/groups/"+group+"/recover", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
+		status, _, text = m.ask("POST", "/v1/groups/"+group+"/recover", "application/json", fmt.Appendf(nil, `{"token": %q, "revive_access": true}`, p.Token))
 		switch status {
 		case 200:
 			return nil
@@ -94,7 +94,7 @@ func testAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 		return nil
 	})
 	p := n1.plan("bank")
-	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 5 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
+	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 4 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
 		t.Fatalf("the plan is %+v", p)
 	}
 	if status, _, text := n1.ask("POST", "/v1/groups/bank/recover", "application/json", []byte(`{"token": "another"}`)); status != 412 {

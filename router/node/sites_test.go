@@ -61,7 +61,7 @@ func (m *member) failoverPlan(site string) (p api.FailoverPlan) {
 func (m *member) failover(site string) api.FailoverPlan {
 	m.t.Helper()
 	p := m.failoverPlan(site)
-	m.settle("POST", "/v1/sites/"+site+"/failover", fmt.Sprintf(`{"token": %q, "by": "ann"}`, p.Token))
+	m.settle("POST", "/v1/sites/"+site+"/failover", fmt.Sprintf(`{"token": %q, "by": "ann", "revive_access": %t}`, p.Token, p.MayReviveAccess))
 	return p
 }
 

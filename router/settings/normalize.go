@@ -31,7 +31,7 @@ func normalJSON(key string, raw json.RawMessage) json.RawMessage {
 
 func normal(key, text string) any {
 	switch key {
-	case "last_copy", KeyMoves:
+	case "last_copy", KeyMoves, KeyUsedIDs:
 		return strings.ToLower(strings.TrimSpace(text))
 	case "heartbeat_retries", KeyTimersPerSecond:
 		if n, err := strconv.Atoi(text); err == nil {

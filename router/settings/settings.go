@@ -46,6 +46,7 @@ type Settings struct {
 	ReplaceAfter time.Duration
 	Supervision  supervision.Config
 	KeyRetention time.Duration
+	UsedIDs      string
 	// EraseEvery is the time between two erasures, or 0.
 	EraseEvery time.Duration
 	// Moves says which copies move by themselves. HealAfter is how long a node must be silent for that.
@@ -64,6 +65,7 @@ func Defaults() Settings {
 	return Settings{
 		LastCopy: LastCopyStop, ReplaceAfter: time.Minute, Supervision: supervision.Defaults(), KeyRetention: 24 * time.Hour,
 		Moves: MovesManual, HealAfter: defaultHealAfter,
+		UsedIDs:         UsedIDsKeep,
 		TimersPerSecond: 20_000, Files: Files{Quota: 100 << 30, Folders: map[string]Folder{}},
 	}
 }
@@ -110,6 +112,9 @@ func forms() []form {
 		{"key_retention", func(raw json.RawMessage, s *Settings) error {
 			return span(raw, &s.KeyRetention, minKeyRetention, maxKeyRetention)
 		}, func(s *Settings) any { return Span(s.KeyRetention) }},
+		{KeyUsedIDs, func(raw json.RawMessage, s *Settings) error {
+			return oneOf(raw, &s.UsedIDs, UsedIDsKeep, UsedIDsForget)
+		}, func(s *Settings) any { return s.UsedIDs }},
 		{KeyEraseEvery, readEraseEvery, showEraseEvery},
 		{KeyTimersPerSecond, func(raw json.RawMessage, s *Settings) error {
 			if err := json.Unmarshal(raw, &s.TimersPerSecond); err != nil || s.TimersPerSecond < 1 || s.TimersPerSecond > maxTimersPerSecond {
@@ -224,11 +229,14 @@ func Merge(before, change []byte) ([]byte, []Problem) {
 	return raw, nil
 }
 
-// MarshalJSON includes defaults.
+// MarshalJSON includes defaults, except that of used_ids.
 func (s Settings) MarshalJSON() ([]byte, error) {
 	out := map[string]any{}
 	for _, f := range forms() {
 		out[f.key] = f.show(&s)
+	}
+	if !s.ForgetsIDs() { // earlier releases would refuse the key, or write files that they can't read
+		delete(out, KeyUsedIDs)
 	}
 	if s.Moves == "" { // see WithoutMoves
 		delete(out, KeyMoves)

@@ -84,6 +84,7 @@ var nextSteps = map[string][]string{
 	"checksum_mismatch":      {"Run the command again while nothing writes to the file"},
 	"invalid":                {"To see the tables and procedures: SCHEMA", seeHelp},
 	"idempotency_key_reused": {"Choose a new id. To see the outcome of this one: lockstep tx GROUP --outcome ID", "Run the command again with a new id"},
+	"id_used":                {"If this was a retry, nothing is left to do. For new work, run the command again with a new id"},
 	"overloaded":             {"Run the command again later. To watch the load: lockstep top"},
 	"header_too_large":       {"Check that the token file holds only the token. " + seeHelp},
 	"internal":               {"To collect data for a bug report: lockstep debug bundle"},
@@ -199,7 +200,7 @@ func problemStep(cmd *cobra.Command, p *client.Problem) string {
 		return "To see what the user's role allows: lockstep role get " + CommandLine(cmd.Flag("as-role").Value.String())
 	} else if p.Code == "unknown_transaction" && cmd.Flags().Changed("owner") {
 		steps = []string{"To check the owner's name: lockstep token list"}
-	} else if p.Outcome == client.Unknown && p.Code != "unknown_transaction" && p.Code != "internal" { // a second run would get a new id
+	} else if p.Outcome == client.Unknown && !slices.Contains([]string{"unknown_transaction", "id_used", "internal"}, p.Code) { // a second run would get a new id
 		steps = nextSteps["outcome_unknown"]
 	} else if cmd.Flags().Changed("stream") && p.Retryable { // a second run would repeat the lines that have committed
 		steps = nextSteps["outcome_unknown"]

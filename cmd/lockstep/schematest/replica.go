@@ -207,6 +207,8 @@ func reply(v outcome.Reply) (response, error) {
 			return response{Status: committed, Result: append(json.RawMessage(nil), o.Result...), again: again}, nil
 		}
 		return response{Status: aborted, Code: strings.Clone(o.Code), Step: strings.Clone(o.Step), Message: strings.Clone(o.Message), again: again}, nil
+	case outcome.Used:
+		return response{Status: refused, Code: entry.CodeIDUsed, Message: "the id was used, and nothing ran now"}, nil
 	case outcome.KeyReused:
 		return response{Status: refused, Code: "idempotency_key_reused", Message: "the id was used with another document"}, nil
 	}

@@ -181,7 +181,7 @@ func (r *restorer) overdueText() string {
 var errOftenRefused = fmt.Errorf("the target has refused it %d times; call its procedure yourself", maxKeys)
 
 // nextKey returns the id of the transaction that restores a call, and whether an earlier one has committed.
-// A call is gone once it is made, so only the recorded outcome keeps a later run from making it twice.
+// A call is gone once it is made, so only its used id keeps a later run from making it twice.
 // That is also true of a call that wasn't overdue yet when it was restored.
 func (r *restorer) nextKey(ctx context.Context, c *client.StoredCall) (key string, wasRestored bool, err error) {
 	sum := sha256.Sum256([]byte(prose.Sprintf("%q %d %x", c.ID, c.Revision, c.Stored)))
@@ -192,6 +192,8 @@ func (r *restorer) nextKey(ctx context.Context, c *client.StoredCall) (key strin
 		switch {
 		case client.HasCode(err, "unknown_transaction"):
 			return key, wasRestored, nil
+		case client.HasCode(err, "id_used"):
+			wasRestored = true
 		case isProblem && p.Recorded():
 		case err != nil:
 			return "", false, err

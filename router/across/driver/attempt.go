@@ -9,6 +9,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
+	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/router/order"
@@ -106,6 +107,8 @@ func refusal(code string) error {
 		return errTaken
 	case coordinator.CodeReused:
 		return ErrKeyReused
+	case entry.CodeIDUsed:
+		return ErrIDUsed
 	case coordinator.CodeStale:
 		return errAgain
 	case coordinator.CodeFull:

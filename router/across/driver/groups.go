@@ -76,6 +76,7 @@ type Inspection struct {
 // A Driver returns these errors, those of package order, and those of its Groups.
 var (
 	ErrKeyReused   = errors.New("another document was sent under this id")
+	ErrIDUsed      = errors.New("the id has committed, and its outcome has ended")
 	ErrRowHeld     = errors.New("another transaction holds what this part needs")
 	ErrUnknown     = errors.New("no transaction across groups has this id")
 	ErrNotPrepared = errors.New("the transaction is still preparing")

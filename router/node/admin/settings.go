@@ -162,6 +162,7 @@ func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]an
 		{settings.KeyMoves, engine.FormatTenants},
 		{settings.KeyHealAfter, engine.FormatTenants},
 		{settings.KeyEraseEvery, engine.FormatTenants},
+		{settings.KeyUsedIDs, engine.FormatSafety},
 	} {
 		if _, ok := given[s.key]; ok && cat.Format < s.format {
 			return settingsProblem(group, []settings.Problem{{

@@ -92,6 +92,8 @@ type Origin struct {
 	Formers []uint64 `json:"formers"` // all its former shards
 	// Pause means that timers and push consumers start paused.
 	Pause bool `json:"pause,omitempty"`
+	// SkipNumbers is how far the sequences jump.
+	SkipNumbers int64 `json:"skip_numbers,omitempty"`
 
 	NodeID txlog.NodeID `json:"-"`
 }

@@ -20,7 +20,10 @@ func HomeOf(cat *Catalog, g Group) engine.Home {
 		after.Revision = 0
 	}
 	home := engine.Home{Revision: after.Revision, Epoch: after.Epoch, Catalog: cat.Revision, KeyRetentionMillis: g.Settings().KeyRetention.Milliseconds()}
-	home.Pause = g.Origin != nil && g.Origin.Pause
+	home.ForgetsIDs = g.Settings().ForgetsIDs()
+	if g.Origin != nil {
+		home.Pause, home.SkipNumbers = g.Origin.Pause, g.Origin.SkipNumbers
+	}
 	if d := cat.Directory(); d.NeedsTables() {
 		if callers.IsReserved(g.Labels) { // the catalog may not have the group yet
 			d = d.WithReserved(g.Name)
@@ -49,3 +52,6 @@ func (cs *Store) NewerThan(ctx context.Context, has uint64) (cat *Catalog, versi
 	}
 	return cat, has + 1, true
 }
+
+// HasTokens reports whether the catalog has a token of a caller or a node. A lost change may have revoked that.
+func (c *Catalog) HasTokens() bool { return len(c.Directory().Tokens) > 0 || len(c.Tokens) > 0 }

@@ -191,6 +191,8 @@ func readOrigin(v value.Value) (*Origin, error) {
 			o.Replica = toUint(at)
 		case "pause":
 			o.Pause = at.Kind() == value.Bool && at.Bool()
+		case "skip_numbers":
+			o.SkipNumbers = int64(toUint(at))
 		case "formers":
 			for j := range at.Len() {
 				o.Formers = append(o.Formers, toUint(at.At(j)))

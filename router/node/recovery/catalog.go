@@ -37,6 +37,7 @@ func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
 		p.Warnings = append(p.Warnings, fmt.Sprintf(choice, p.Node, api.JoinNames(rivals, "and")))
 	}
 	p.Warnings = append(p.Warnings, api.RevokedTokensWarning)
+	p.MayReviveAccess = cat.HasTokens() || answers[p.at].HasTokens
 	return p, nil
 }
 
@@ -52,6 +53,10 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order api.RecoveryOrder) 
 		if p.Token != order.Token {
 			return r, changedPlan(catalog.SystemGroup)
 		}
+		if err := order.CheckRevival(p.MayReviveAccess); err != nil {
+			return r, err
+		}
+		p.MayReviveAccess = false // the catalog stores the plan, also for nodes of earlier releases
 		plan, err := json.Marshal(p.RecoveryPlan)
 		if err != nil {
 			return r, err

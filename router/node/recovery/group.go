@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -34,7 +35,7 @@ func (rp *Planner) Recover(ctx context.Context, group string, order api.Recovery
 		return api.RecoveryResult{}, changedPlan(group)
 	}
 	g, _ := p.basis.Group(group) // the plan's replica is one of this shard
-	doc, err := Rebuild(p.basis, g, p.source(g), Decision{By: order.By, Time: time.Now()})
+	doc, err := Rebuild(p.basis, g, p.source(g), Decision{By: order.By, Time: time.Now(), Pause: !order.Resume, KeepSequences: order.KeepSequences})
 	if err != nil {
 		return api.RecoveryResult{}, err
 	}
@@ -80,6 +81,19 @@ type Decision struct {
 	// Failover names the site that takes over, if any. Pause pauses timers and push consumers.
 	Failover string
 	Pause    bool
+	// KeepSequences lets the sequences issue the numbers of lost transactions again.
+	KeepSequences bool
+}
+
+// skippedNumbers returns how far a rebuild moves the group's sequences.
+func (d Decision) skippedNumbers(g catalog.Group, p Source) int64 {
+	switch {
+	case d.KeepSequences:
+		return 0
+	case p.Spare: // this state lacks the jump of the lost source, which may have issued numbers after it
+		return g.Origin.SkipNumbers + engine.LostNumbers
+	}
+	return engine.LostNumbers
 }
 
 // Rebuild returns the transaction that restarts a group from one replica under a new shard.
@@ -101,9 +115,12 @@ func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byt
 	}
 	params := map[string]any{
 		"group": g.Name, "shard": g.Shard, "node": p.At.String(), "by": d.By, "plan": plan,
-		"first":  map[string]string{"1": p.At.String()},
-		"origin": catalog.Origin{Shard: p.Shard, Replica: p.Replica, Pause: d.Pause || p.Spare && g.Origin.Pause, Node: p.At.String(), Token: p.Token, Formers: formers},
-		"time":   d.Time.UTC().Format(time.RFC3339Nano),
+		"first": map[string]string{"1": p.At.String()},
+		"origin": catalog.Origin{
+			Shard: p.Shard, Replica: p.Replica, Node: p.At.String(), Token: p.Token, Formers: formers,
+			Pause: d.Pause || p.Spare && g.Origin.Pause, SkipNumbers: d.skippedNumbers(g, p),
+		},
+		"time": d.Time.UTC().Format(time.RFC3339Nano),
 	}
 	replicas := cat.Replicas(g.Name)
 	steps := []step{

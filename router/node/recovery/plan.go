@@ -93,6 +93,8 @@ type recoverAnswer struct {
 	Outvoted bool `json:"outvoted,omitempty"`
 	// HasRival is set for a catalog that was recovered a second time elsewhere.
 	HasRival bool `json:"has_rival,omitempty"`
+	// HasTokens is set for a catalog that has tokens.
+	HasTokens bool `json:"has_tokens,omitempty"`
 	// Unready is set if the replica has a log, but its state is not open or is still being installed.
 	Unready bool `json:"unready,omitempty"`
 	// Unsure says why a running node can't describe its data. The other fields are then empty.
@@ -182,6 +184,7 @@ func (rp *Planner) describe(ctx context.Context, group string, quick bool) (a re
 		return a, err
 	}
 	a.HasRival = group == catalog.SystemGroup && len(monitor.Rivals(rp.Catalog.Current(), rp.Monitor.LastReports())) > 0
+	a.HasTokens = group == catalog.SystemGroup && rp.Catalog.Current().HasTokens()
 	a.Majority = !quick && rp.hasMajority(ctx, c.Log)
 	return a, nil
 }
@@ -336,9 +339,6 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	}
 	if len(away) > 0 {
 		p.Warnings = append(p.Warnings, awayWarnings(g, p.Node, strings.Join(away, ", "))...)
-	}
-	if len(p.Warnings) > 0 && g.Name != catalog.SystemGroup {
-		p.Warnings = append(p.Warnings, "schedules and push consumers go on at once and repeat what lost updates did, and sequences issue those numbers again; stop the receivers and workers first if a repeat does harm")
 	}
 	p.Token = tokenOf(g, p)
 	return p, nil

@@ -83,9 +83,6 @@ func TestThePlanOfARecovery(t *testing.T) {
 	if err != nil || len(p.MayBeLost) != 1 || p.MayBeLost[0] != (api.LostRevisions{Node: "c", From: 16, To: 30}) || p.Unapplied != 1 || !strings.Contains(p.Warnings[0], "b, c") {
 		t.Errorf("what may be lost: %+v %v", p, err)
 	}
-	if all := strings.Join(p.Warnings, "\n"); !strings.Contains(all, "schedules and push consumers") || !strings.Contains(all, "sequences") {
-		t.Errorf("what may happen twice: %s", all)
-	}
 	other, err := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{a: has(a, 3, 22, 15), w: witness})
 	if err != nil || other.Token == p.Token {
 		t.Errorf("another log has the same token: %v", err)

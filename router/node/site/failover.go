@@ -24,9 +24,10 @@ import (
 
 // order is the coordinator's part of a failover.
 type order struct {
-	By     string    `json:"by"`
-	Time   time.Time `json:"time"`
-	Resume bool      `json:"resume"`
+	By            string    `json:"by"`
+	Time          time.Time `json:"time"`
+	Resume        bool      `json:"resume"`
+	KeepSequences bool      `json:"keep_sequences,omitempty"`
 	// Renewal is stored before the node At gets it. So no second node can get one with the same shard.
 	Renewal *datadir.Renewal `json:"renewal,omitempty"`
 	At      txlog.NodeID     `json:"at,omitempty"`
@@ -44,6 +45,7 @@ func (k *Keeper) FailoverPlan(ctx context.Context, site string) (api.FailoverPla
 		p.Warnings = append(p.Warnings, "this failover was ordered before, and continues as it was ordered then", api.RevokedTokensWarning)
 		return p, nil
 	}
+	p.MayReviveAccess = cat.HasTokens()
 	found, err := k.Recovery.Survey(ctx, nodes)
 	for _, s := range found.Sources {
 		kept := api.KeptGroup{Group: s.Group, Node: s.Node, Revision: s.Revision, Unapplied: s.Unapplied}
@@ -176,7 +178,11 @@ func (k *Keeper) Failover(ctx context.Context, site string, given api.FailoverOr
 			return api.SiteStatus{}, &api.Problem{Code: "changed", Detail: "other nodes answer than when this plan was made: look at the plan again (GET) and confirm the new one"}
 		}
 		if f.Era > k.LastFailover().Era {
-			if err := k.order(ctx, f, &order{By: given.By, Time: time.Now().UTC(), Resume: given.Resume}); err != nil {
+			if err := given.CheckRevival(k.Catalog.Current().HasTokens()); err != nil {
+				return api.SiteStatus{}, err
+			}
+			o := &order{By: given.By, Time: time.Now().UTC(), Resume: given.Resume, KeepSequences: given.KeepSequences}
+			if err := k.order(ctx, f, o); err != nil {
 				return api.SiteStatus{}, err
 			}
 		}
@@ -291,6 +297,8 @@ func (k *Keeper) choose(ctx context.Context, f datadir.Failover, o order) (*orde
 	if o.Renewal.Plan, err = system.Record(f.Site, 0); err != nil {
 		return nil, err
 	}
-	o.Renewal.Failover, err = json.Marshal(takeover{Site: f.Site, Other: cat.Sites.Other(f.Site), Pause: !o.Resume, Groups: found.Sources[1:]})
+	o.Renewal.Failover, err = json.Marshal(takeover{
+		Site: f.Site, Other: cat.Sites.Other(f.Site), Pause: !o.Resume, KeepSequences: o.KeepSequences, Groups: found.Sources[1:],
+	})
 	return &o, err
 }

@@ -19,6 +19,8 @@ type takeover struct {
 	Other  string            `json:"other"`
 	Pause  bool              `json:"pause"`
 	Groups []recovery.Source `json:"groups"`
+
+	KeepSequences bool `json:"keep_sequences,omitempty"`
 }
 
 // CompleteFailover records a failover in the catalog that this node has rebuilt. No other node follows
@@ -56,7 +58,7 @@ func (k *Keeper) CompleteFailover(ctx context.Context, sys *replica.Replica, r *
 		if k.Self.Halted("fail over " + g.Name) {
 			return nil, errHalted
 		}
-		return recovery.Rebuild(cat, g, s, recovery.Decision{By: r.By, Time: r.Time, Failover: t.Site, Pause: t.Pause})
+		return recovery.Rebuild(cat, g, s, recovery.Decision{By: r.By, Time: r.Time, Failover: t.Site, Pause: t.Pause, KeepSequences: t.KeepSequences})
 	})
 	if err != nil {
 		return err

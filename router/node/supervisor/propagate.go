@@ -37,8 +37,7 @@ func (sup *Supervisor) propagateBegin(c *replica.Replica) bool {
 // so one from a leader with a stale catalog is ignored.
 func (sup *Supervisor) propagateSettings(c *replica.Replica) {
 	has := c.State.Position()
-	kept, ok := keyRetention(sup.Catalog.Current(), c)
-	if !ok || has.KeyRetentionMillis == kept {
+	if changedSettings(sup.Catalog.Current(), c, has) == nil {
 		return
 	}
 	sup.startJob(&replica.Local[groupState](c).writingSettings, timing.AssignWait, func(ctx context.Context) {
@@ -46,21 +45,31 @@ func (sup *Supervisor) propagateSettings(c *replica.Replica) {
 		if !ok {
 			return
 		}
-		if kept, ok = keyRetention(cat, c); !ok || has.KeyRetentionMillis == kept {
+		changed := changedSettings(cat, c, has)
+		if changed == nil {
 			return
 		}
-		_, err := c.Order(ctx, &order.Request{Command: &entry.Settings{Version: version, KeyRetentionMillis: kept}})
+		changed.Version = version
+		_, err := c.Order(ctx, &order.Request{Command: changed})
 		if err != nil && sup.Self.Ctx.Err() == nil {
 			sup.Self.Log.Debug("the group's settings are not in its log yet; retrying", "group", c.Group, "reason", err)
 		}
 	})
 }
 
-// keyRetention returns how long the replica's group keeps idempotency keys. ok is false if the
-// catalog lacks the group.
-func keyRetention(cat *catalog.Catalog, c *replica.Replica) (millis int64, ok bool) {
+// changedSettings returns the catalog's settings for a group's log, without a version. It returns nil if the log
+// has them, or if the catalog lacks the group.
+func changedSettings(cat *catalog.Catalog, c *replica.Replica, has engine.Position) *entry.Settings {
 	row, ok := cat.Group(c.Group)
-	return row.Settings().KeyRetention.Milliseconds(), ok && row.Shard == c.Shard
+	if !ok || row.Shard != c.Shard {
+		return nil
+	}
+	all := row.Settings()
+	retentionMillis, forgetsIDs := all.KeyRetention.Milliseconds(), all.ForgetsIDs() && has.Format >= engine.FormatSafety
+	if retentionMillis == has.KeyRetentionMillis && forgetsIDs == has.ForgetsIDs {
+		return nil
+	}
+	return &entry.Settings{KeyRetentionMillis: retentionMillis, ForgetsIDs: forgetsIDs}
 }
 
 // propagateAccess copies the access table from the catalog to the group's log, if it differs. It

@@ -203,7 +203,9 @@ list) is taken as it is, anything else as text.
   last_copy, replace_after       serve: witnesses replace copies that stay down
   moves, heal_after              heal: copies on silent nodes are replaced;
                                  balance: healthy ones move too; manual: none
-  key_retention                  how long clients' keys are kept
+  key_retention                  how long the outcomes of ids are kept
+  used_ids                       keep (the default, not shown): a committed id stays used;
+                                 forget: it may run again after key_retention
   erase_every                    how often deleted data is removed from the disks
   timers_per_second              the most delayed calls and runs of schedules
   file_quota, file_folders       the space for files; quota and retention by folder

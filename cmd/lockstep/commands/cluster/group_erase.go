@@ -95,6 +95,9 @@ func showErasure(w io.Writer, e *api.Erasure, withNodes bool) error {
 	if e.Status != api.ErasureDone && e.ErasedRevision > 0 {
 		fmt.Fprintf(w, "What was deleted up to revision %d is erased already.\n", e.ErasedRevision)
 	}
+	if e.KeepsIDHashes {
+		fmt.Fprintln(w, "The hashes of committed ids stay, so that none runs twice. The setting used_ids=forget deletes them.")
+	}
 	if !withNodes {
 		fmt.Fprintf(w, "To follow it, run: lockstep group erase %s --status --revision %d\n", group, e.Revision)
 	} else if err := showErasingNodes(w, e); err != nil {

@@ -14,11 +14,12 @@ import (
 	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
+	"lockstep/router/node/catalog"
 )
 
 func groupRecover(a *cli.App) *cobra.Command {
 	var (
-		yes  bool
+		loss lossFlags
 		plan bool
 	)
 	c := command.Remote(a, &cobra.Command{
@@ -35,12 +36,16 @@ nothing is lost.
 The group continues as a new incarnation. Its revisions jump by a million and its tasks
 are reassigned. It lacks what only the lost copies had, so bring one of them back instead
 if you can. Copies that return later join as new ones, and keep their old data for
-"lockstep group salvage". Schedules and push consumers are not paused: a run or a delivery
-whose record was lost happens again.
+"lockstep group salvage".
+
+Schedules, delayed calls and push consumers could repeat what was lost. So they are
+paused, unless you give --resume. Sequences jump by a million, unless you give
+--keep-sequences.
 
 The group "system" is the cluster's catalog of nodes, groups, settings and policies. If
 it has lost its majority too, recover it first: lockstep group recover system.
-That takes it back in time, so revoked tokens may work again.
+That takes it back in time, so revoked tokens may work again. If it has tokens, a script
+must confirm that with --revive-access.
 
 On a terminal it asks for the group's name; in a script give --yes.`,
 		Args: cobra.ExactArgs(1),
@@ -62,22 +67,24 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 		if err := recoveryTable(a.Err, p); err != nil {
 			return err
 		}
-		if !yes {
-			if err := a.Confirm(&cli.Destruction{Does: "gives up what only the lost copies of " + args[0] + " had", Name: args[0], NeedsYes: true}); err != nil {
-				return err
-			}
+		destruction := cli.Destruction{Does: "gives up what only the lost copies of " + args[0] + " had", Name: args[0], NeedsYes: true}
+		if err := loss.confirm(a, destruction, p.MayReviveAccess); err != nil {
+			return err
 		}
 		ctx, cancel := conn.Context(cmd) // the time at the prompt doesn't count against --timeout
 		defer cancel()
 		stop = a.Waiting("rebuilding " + args[0])
-		doc, err := cl.Recover(ctx, args[0], p.Token, cli.WhoAmI())
+		doc, err := cl.RecoverWith(ctx, args[0], p.Token, loss.RecoverOptions)
 		stop()
 		if err != nil {
 			return err
 		}
+		if !loss.Resume && args[0] != catalog.SystemGroup {
+			fmt.Fprintln(a.Err, pausedAdvice)
+		}
 		return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
 	})
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	loss.add(c)
 	c.Flags().BoolVar(&plan, "plan", false, "show what would be done, and do nothing")
 	return c
 }

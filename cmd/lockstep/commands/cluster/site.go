@@ -211,7 +211,8 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 }
 
 func siteFailover(a *cli.App) *cobra.Command {
-	var yes, plan, resume bool
+	var plan bool
+	var loss lossFlags
 	c := command.Remote(a, &cobra.Command{
 		Use:   "failover SITE",
 		Short: "Let the standby take over from a lost site",
@@ -219,8 +220,9 @@ func siteFailover(a *cli.App) *cobra.Command {
 votes. Send the command to one of them. It refuses while a node of the other site answers.
 
 It first shows the last revision and time that each group keeps. What only the lost site
-had is gone, unless that returns. Revisions and epochs jump, so none is used twice.
-The catalog goes back in time too, so revoked tokens may work again.
+had is gone, unless that returns. Revisions, epochs and sequences jump, so none is used
+twice. The catalog goes back in time too, so revoked tokens may work again. If it has
+tokens, a script must confirm that with --revive-access.
 
 Schedules, delayed calls and push consumers could repeat what was lost. So they are
 paused, unless you give --resume.
@@ -249,31 +251,29 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		if err := failoverTable(a.Err, p); err != nil {
 			return err
 		}
-		if !yes {
-			if err := a.Confirm(&cli.Destruction{Does: "takes the last transactions of the other site out of the cluster", Name: args[0], NeedsYes: true, Passing: true}); err != nil {
-				return err
-			}
+		destruction := cli.Destruction{Does: "takes the last transactions of the other site out of the cluster", Name: args[0], NeedsYes: true, Passing: true}
+		if err := loss.confirm(a, destruction, p.MayReviveAccess); err != nil {
+			return err
 		}
 		ctx, cancel := conn.Context(cmd) // the time at the prompt doesn't count against --timeout
 		defer cancel()
 		doc, err = a.Follow(ctx, cl, args, cli.Operation{
 			Request: cli.Request{What: cli.FixedText("failing over to site " + args[0])}, Progress: siteProgress, Reached: sitesReached,
 			Work: func(ctx context.Context, cl *client.Client, _ []string, _ bool) (json.RawMessage, error) {
-				return cl.Failover(ctx, args[0], p.Token, cli.WhoAmI(), resume)
+				return cl.FailoverWith(ctx, args[0], p.Token, loss.RecoverOptions)
 			},
 		}, true)
 		if err != nil {
 			return err
 		}
-		if !resume {
+		if !loss.Resume {
 			fmt.Fprintln(a.Err, pausedAdvice)
 		}
 		return a.Show(form, doc, func(w io.Writer) error { return siteTable(w, doc) })
 	})
 	cli.ShowOperationTimeout(c)
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	loss.add(c)
 	c.Flags().BoolVar(&plan, "plan", false, "show what would be kept, and do nothing")
-	c.Flags().BoolVar(&resume, "resume", false, "don't pause schedules, delayed calls and push consumers")
 	return c
 }
 

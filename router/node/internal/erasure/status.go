@@ -185,6 +185,7 @@ func describeState(ctx context.Context, view *partition.View, revision uint64) (
 	out := api.Erasure{
 		Status: api.ErasureNone, Revision: e.Mark, ErasedRevision: all.Done.Mark, Began: timeOf(e.BeganMillis), Finished: timeOf(e.DoneMillis),
 		Nodes: []api.NodeErasure{}, Remains: []api.Remainder{},
+		KeepsIDHashes: e.Mark != 0 && view.Position().KeepsUsedIDs(),
 	}
 	switch {
 	case err != nil || e.Mark == 0:

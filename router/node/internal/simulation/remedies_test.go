@@ -76,6 +76,12 @@ func (o *operator) confirm(a advice) bool {
 	return true
 }
 
+// confirmLoss is confirm for a command that may take the catalog back.
+func (o *operator) confirmLoss(a advice) bool {
+	o.try(a.command + " --yes --revive-access")
+	return true
+}
+
 func (o *operator) failOver(a advice) bool {
 	if len(o.machinesBesides(o.machinesIn(a.subject)...)) > 0 {
 		return false // the other site isn't lost
@@ -87,7 +93,7 @@ func (o *operator) failOver(a advice) bool {
 	for _, g := range plan.Groups {
 		o.history.announce(g.Group, g.Revision)
 	}
-	return o.confirm(a)
+	return o.confirmLoss(a)
 }
 
 // overrideFence is for nodes that wait for a site whose majority is away. That site hasn't taken over,
@@ -122,7 +128,7 @@ func (o *operator) recoverGroup(a advice) bool {
 		return true
 	}
 	o.history.announce(plan.Group, plan.Revision)
-	return o.confirm(a)
+	return o.confirmLoss(a)
 }
 
 // mayHaveRecovered reports whether a node is only away for a while. The operator then heeds the plan's warning and waits,
