@@ -205,8 +205,9 @@ func (b *backupRun) throughput(ctx context.Context, c *cluster.Cluster) (check.R
 func restartShipping(ctx context.Context, c *cluster.Cluster, group string, ships bool) error {
 	var all sync.WaitGroup
 	for _, n := range c.Nodes() {
-		if n.SetEnvironment(); !ships {
-			n.SetEnvironment(cluster.BackupPrefix + "CLUSTER=")
+		n.SetEnvironment()
+		if !ships {
+			n.SetEnvironment(cluster.BackupPrefix+"CLUSTER=", cluster.BackupPrefix+"DIR=")
 		}
 		all.Go(n.Stop)
 	}

@@ -34,7 +34,7 @@ func TestSlowAlertsFire(t *testing.T) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		must(t, "cert", "node", name, "--dir", c.dir, "--days", "2")
 		// Backups fail because their folder is below a file, and n3 considers its disk full.
-		with := append(c.trust(name), "--backup-dir", c.file("ca.crt")+"/backups", "--tasks-commands", "/bin/false")
+		with := append(c.trust(name), "--backup-dir", c.file("ca.crt")+"/backups", "--backup-cluster", "never", "--tasks-commands", "/bin/false")
 		if name == "n3" {
 			with = append(with, "--disk-reserve", fmt.Sprint(uint64(1)<<60))
 		}

@@ -74,6 +74,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	})
 	variables := settings(address)
 	variables["LOCKSTEP_BACKUP_DIR"], variables["LOCKSTEP_BACKUP_WHOLE"] = "s3://vault/bank", "1h"
+	variables["LOCKSTEP_BACKUP_CLUSTER"] = "never"
 	variables["LOCKSTEP_BACKUP_RECIPIENTS"] = regexp.MustCompile(`age1\w+`).FindString(secret)
 	for name, value := range variables {
 		t.Setenv(name, value)
@@ -143,7 +144,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 func TestSlowACutKeepsTheTotal(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	env := []string{"LOCKSTEP_BACKUP_DIR=" + filepath.Join(dir, "backup")}
+	env := []string{"LOCKSTEP_BACKUP_DIR=" + filepath.Join(dir, "backup"), "LOCKSTEP_BACKUP_CLUSTER=never"}
 	_, info := startDevWith(t, env, "--nodes", "1", "--copies", "1", "--data", filepath.Join(dir, "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
 	server := "--server=" + info.Nodes[0].HTTP
 	const each = 1_000_000

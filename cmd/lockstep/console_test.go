@@ -202,6 +202,7 @@ func gate(t *testing.T, node string) (address string) {
 func TestSlowTheConsoleInABrowser(t *testing.T) {
 	v := openBrowser(t)
 	t.Setenv("LOCKSTEP_BACKUP_DIR", t.TempDir())
+	t.Setenv("LOCKSTEP_BACKUP_CLUSTER", "never")
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 4)), "--nodes", "4", "--copies", "3")
 	must(t, "tx", "bank", "open", "id=alice", "owner=<img src=x onerror=alert(1)>", "balance:=9007199254740993", "--server", addresses(info))
 	must(t, "tx", "bank", "open", "id=bob", "owner=Bob", "balance:=100", "--server", addresses(info))

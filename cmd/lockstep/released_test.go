@@ -131,7 +131,7 @@ type releasedScript struct {
 }
 
 func (s *releasedScript) startCluster(ts *testscript.TestScript, _ bool, flags []string) {
-	env := []string{"LOCKSTEP_RAFT_PROFILE=wan", "LOCKSTEP_BACKUP_DIR=" + ts.MkAbs("backups")} // a busy machine must cause no elections
+	env := []string{"LOCKSTEP_RAFT_PROFILE=wan", "LOCKSTEP_BACKUP_CLUSTER=never", "LOCKSTEP_BACKUP_DIR=" + ts.MkAbs("backups")} // a busy machine must cause no elections
 	if s.postgres != "" {
 		env = append(env, "LOCKSTEP_TASKS_MIRROR_TARGETS=warehouse="+s.postgres)
 	}

@@ -159,6 +159,7 @@ func TestSlowTasksLeaveTheWrongNodes(t *testing.T) {
 	}
 	t.Setenv("LOCKSTEP_TASKS_COMMANDS", script)
 	t.Setenv("LOCKSTEP_BACKUP_DIR", filepath.Join(dir, "backups"))
+	t.Setenv("LOCKSTEP_BACKUP_CLUSTER", "never")
 	_, info := startDev(t, "--port", fmt.Sprint(freePort(t, 3)), "--data", filepath.Join(dir, "data"))
 	t.Setenv("LOCKSTEP_SERVER", addresses(info))
 	shows := func(want string, args ...string) {

@@ -14,6 +14,7 @@ import (
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/node/config"
 	"lockstep/router/node/internal/simkit"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/ports"
@@ -62,6 +63,7 @@ func localConfig(name, dir string, join ...string) (cfg node.Config, err error) 
 func newMember(t *testing.T, name string, join ...string) *member {
 	cfg := baseConfig(name, t.TempDir(), join...)
 	cfg.HTTP, cfg.Raft = freeAddress(t), freeAddress(t) // held while the node is down
+	cfg.BackupCluster = config.Never                    // most tests that give it a place look for a single group's files
 	if simulated != nil {
 		cfg.Sockets = simulated.newProcess()
 		cfg.Log = slog.New(slog.NewTextHandler(&simulated.log, nil))

@@ -36,6 +36,7 @@ func (n *Node) listSubjects() subject.List {
 		n.callSubject(),
 		shipping.Subject(shipping.Deps{
 			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Exporter: n.exporter, Restorer: n.backups,
+			Policies: n.placer,
 		}, n.backups.Place()),
 		n.guard.Subject(),
 		n.check.Subject(),

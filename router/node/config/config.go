@@ -111,7 +111,8 @@ type Config struct {
 	// BackupWhole is the time between full backups. Runs in between save only the log since the
 	// previous run, if the log still reaches back that far. If it is 0, every backup is full.
 	BackupWhole time.Duration
-	// BackupCluster says when this node may back up the whole cluster: Continuous, a schedule, or "" for never.
+	// BackupCluster says when this node may back up the whole cluster: Continuous, a schedule, or Never.
+	// With a BackupDir, "" means Continuous, except in a cluster that began before format 10.
 	BackupCluster string
 	// BackupInterval is the time between two shipments of a continuous backup; 0: a second. Below a second,
 	// the other times of the cluster's backup shrink with it.
@@ -132,8 +133,14 @@ type Config struct {
 	Overrides Overrides
 }
 
-// Continuous is the value of BackupCluster that ships the logs all the time.
-const Continuous = "continuous"
+// The values of BackupCluster that are no schedule.
+const (
+	Continuous = "continuous" // ships the logs all the time
+	Never      = "never"      // leaves BackupDir to the backups of single groups
+)
+
+// MayBackUpCluster reports whether the node has a place for the cluster's backup, and isn't told to write none.
+func (c *Config) MayBackUpCluster() bool { return c.BackupDir != "" && c.BackupCluster != Never }
 
 // Defaults. The sizes are those of a node with measure.BaseMemory.
 const (

@@ -178,10 +178,13 @@ func (c *Config) validateListening() error {
 }
 
 func (c *Config) validateBackups() error {
-	switch _, scheduled := policy.NextRun(c.BackupCluster, time.Now()); {
-	case c.BackupCluster != "" && c.BackupCluster != Continuous && !scheduled:
-		return invalid("backup.cluster", "is %q: write %s, or a schedule with cron's five fields that comes due, such as '0 3 * * *'", c.BackupCluster, Continuous)
-	case c.BackupCluster != "" && c.BackupDir == "":
+	_, scheduled := policy.NextRun(c.BackupCluster, time.Now())
+	isWanted := c.BackupCluster != "" && c.BackupCluster != Never
+	switch {
+	case isWanted && c.BackupCluster != Continuous && !scheduled:
+		return invalid("backup.cluster", "is %q: write %s, or a schedule with cron's five fields that comes due, such as '0 3 * * *', or %s",
+			c.BackupCluster, Continuous, Never)
+	case isWanted && c.BackupDir == "":
 		return invalid("backup.cluster", "needs a place: set backup.dir to a bucket or a shared folder")
 	case c.BackupInterval != 0 && (c.BackupInterval < minBackupInterval || c.BackupInterval > maxBackupInterval):
 		return invalid("backup.interval", "is %s: give %s to %s, or give backup.cluster a schedule", c.BackupInterval, minBackupInterval, maxBackupInterval)

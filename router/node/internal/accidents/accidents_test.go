@@ -58,7 +58,7 @@ func (tr *trial) goBack(newRows int) {
 	c.stop()
 	c.mount(earlier)
 	if newRows >= abandonedRows { // or the writer would see a shorter log first
-		c.configure(func(cfg *config.Config) { cfg.BackupCluster = "" })
+		c.configure(func(cfg *config.Config) { cfg.BackupCluster = config.Never })
 		c.start()
 		fill(newRows)
 		c.stop()

@@ -1,7 +1,7 @@
 // Package shipping is the node's service for backups of the whole cluster (package clusterbackup).
 //
 // Every node answers for the ends of the logs and their entries, so that lockstep cluster backup works
-// without any setting. One of the active site's nodes with backup.cluster writes the backup, until it
+// without any setting. One of the active site's nodes with backup.dir writes the backup, until it
 // stops or keeps failing. Each node applies the same rule to the others' reports. The writer reports how far that reaches, for the status and the metrics.
 //
 // Nodes may briefly disagree on who that is. That only repeats work.

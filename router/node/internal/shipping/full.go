@@ -39,7 +39,7 @@ func (s *Service) FullBackup(ctx context.Context, since time.Time, order bool) (
 		return s.localFull(q)
 	}
 	cat := s.Catalog.Current()
-	possible := s.Self.Config.BackupCluster != ""
+	possible := s.when() != ""
 	for _, row := range cat.Nodes {
 		if row.ID == s.Self.ID {
 			continue
@@ -54,7 +54,7 @@ func (s *Service) FullBackup(ctx context.Context, since time.Time, order bool) (
 	switch {
 	case !possible:
 		return full, &api.Problem{Code: "invalid", Detail: "no node backs up the cluster: " +
-			"set backup.cluster, or write a backup yourself with lockstep cluster backup --full --out FOLDER"}
+			"set backup.dir and backup.cluster, or write a backup yourself with lockstep cluster backup --full --out FOLDER"}
 	case cat.Restore.Pauses():
 		return full, &api.Problem{Code: "invalid", Detail: "a restored cluster writes no backup until lockstep cluster resume"}
 	case len(cat.Groups) == 0:

@@ -39,7 +39,7 @@ func (s *Service) watchLosses() {
 			s.saved.Store(nil)
 			before, read = stopped, time.Time{}
 		}
-		if len(stopped) == 0 || time.Since(read) < lossReread {
+		if len(stopped) == 0 || s.when() == "" || time.Since(read) < lossReread {
 			continue
 		}
 		saved, err := s.readSaved()
@@ -106,7 +106,7 @@ func (s *Service) savedLog(c subject.Cluster, shard uint64) *api.SavedLog {
 // lossTroubles says whether the backup has more than the copies. The commands name the folder, so they
 // are in Output, which only operators see.
 func (s *Service) lossTroubles(c subject.Cluster) (all []api.Trouble) {
-	backedUp := c.Status.Backup != nil || s.Self.Config.BackupCluster != ""
+	backedUp := c.Status.Backup != nil || s.when() != ""
 	for i := range c.Status.Groups {
 		if g := &c.Status.Groups[i]; backedUp && g.Status == api.HealthNoQuorum {
 			row, _ := c.Catalog.Group(g.Name)

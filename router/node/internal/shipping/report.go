@@ -23,7 +23,7 @@ const (
 	recipientsNone  = "none"
 )
 
-// report is what a node with backup.cluster tells the others.
+// report is what a node that may write the backup tells the others.
 type report struct {
 	When string `json:"when"`
 	// Earlier versions leave out these three settings. Recipients is a fingerprint.
@@ -84,8 +84,7 @@ func (s *Service) note(change func(*report)) {
 
 func (s *Service) report() (r report) {
 	s.note(func(now *report) { r = *now })
-	cfg := &s.Self.Config
-	r.When, r.Interval, r.Check = cfg.BackupCluster, s.interval(), s.checkEvery()
+	r.When, r.Interval, r.Check = s.when(), s.interval(), s.checkEvery()
 	r.Recipients, r.Stopping = s.recipients(), s.Self.Draining.Load()
 	failsForLong := !r.failing.IsZero() && time.Since(r.failing) > s.ticks(turnPatience)
 	advances := r.saving && r.Error != errStalled.Error()
@@ -106,10 +105,6 @@ func (s *Service) recipients() string {
 		return recipientsNone
 	}
 	return cmp.Or(s.place.Recipients(), recipientsUnset)
-}
-
-func (s *Service) addToReport(to *monitor.NodeReport) {
-	to.Subjects[name], _ = json.Marshal(s.report()) // it has only strings, numbers and times of the present
 }
 
 func reportOf(from *monitor.NodeReport) (r report, ok bool) {

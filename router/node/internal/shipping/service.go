@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/engine"
+	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/internal/clusterroutes"
@@ -48,6 +49,12 @@ type Deps struct {
 	Remote   Remote
 	Exporter Exporter
 	Restorer clusterroutes.Restorer
+	Policies Policies
+}
+
+// Policies is implemented by placer.Placer.
+type Policies interface {
+	PolicySet() *policy.Set
 }
 
 // Monitor is implemented by monitor.Monitor.
@@ -97,9 +104,11 @@ func Subject(d Deps, place *backups.Store) subject.Subject {
 			opFullBackup: s.answerFull,
 		},
 		Collectors: []prometheus.Collector{newCollector(s)},
-		Troubles:   func(c subject.Cluster) []api.Trouble { return append(s.troubles(c), s.lossTroubles(c)...) },
+		Troubles: func(c subject.Cluster) []api.Trouble {
+			return slices.Concat(s.troubles(c), s.lossTroubles(c), s.choiceTroubles(c))
+		},
 	}
-	if d.Self.Config.BackupCluster != "" {
+	if d.Self.Config.MayBackUpCluster() {
 		row.Report = s.addToReport
 		row.ByItself.OnNode = s.step
 		row.Run = s.watchLosses
@@ -117,7 +126,7 @@ func (s *Service) ticks(n time.Duration) time.Duration { return n * min(s.interv
 // myTurn reports whether this node should write the backup.
 func (s *Service) myTurn() bool {
 	cat := s.Catalog.Current()
-	if cat.Format < engine.FormatUpkeep {
+	if cat.Format < engine.FormatUpkeep || s.when() == "" {
 		return false
 	}
 	var candidates []report

@@ -84,7 +84,7 @@ func (t *turn) write() {
 			continue
 		}
 		t.writer.Store(w)
-		if cfg.BackupCluster == config.Continuous {
+		if t.when() == config.Continuous {
 			t.ship(w)
 		} else {
 			t.followSchedule(w)
@@ -127,7 +127,7 @@ func (t *turn) followSchedule(w *clusterbackup.Writer) {
 	var retry time.Time
 	for ; t.ctx.Err() == nil; process.Sleep(t.ctx, t.ticks(1)) {
 		h := w.Health()
-		next, again := policy.NextRun(t.Self.Config.BackupCluster, h.Reached)
+		next, again := policy.NextRun(t.when(), h.Reached)
 		due := h.Wanted || failure != nil || again && !next.After(t.Self.Clock.Now())
 		if due && time.Now().After(retry) {
 			if failure = t.save(w); failure != nil {
