@@ -20,6 +20,8 @@ func TestSlowTheConsoleAndTheCommandsShowAMove(t *testing.T) {
 			}
 		}
 	}
+	says("partition moves", "No copy needs to move.")
+	says("group settings bank moves=manual")
 	v.load("http://" + info.Nodes[0].HTTP + "/console/#/nodes")
 	v.sees("#moves", "Copies move only when you ask")
 	says("partition moves", "moves=manual is set for 1 group")

@@ -17,11 +17,12 @@ func testRemovingADeadNode(t *testing.T) {
 	nodes := cluster(t, 4, 3)
 	n1 := nodes[0]
 	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "heal", "heal_after": "1h"}`)
-	n1.must("POST", "/v1/groups", `{"name": "manual", "nodes": ["n1", "n2", "n3"]}`)
+	n1.must("POST", "/v1/groups", `{"name": "manual", "nodes": ["n1", "n2", "n3"], "settings": {"moves": "manual"}}`)
 	nodes[2].crash()
 	n1.awaitMove(api.MoveWaiting, "n3 has been silent for less than")
 	n1.must("DELETE", "/v1/nodes/n3", "")
 	n1.awaitHealed("n1", "n2", "n4")
+	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`) // the request that created it can still be repeated
 	if got := n1.copies("manual"); !slices.Equal(got, []string{"n1", "n2"}) {
 		t.Errorf("the group that doesn't heal is on %v", got)
 	}

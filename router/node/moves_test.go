@@ -236,7 +236,7 @@ func TestWhichGroupsHeal(t *testing.T) {
 	m.awaitFormat(engine.FormatTenants)
 	for i, c := range []struct{ spec, moves string }{
 		{`"copies": 1`, "heal"},
-		{`"nodes": ["n1"]`, "manual"},
+		{`"nodes": ["n1"]`, "heal"},
 		{`"copies": 1, "settings": {"moves": "manual"}`, "manual"},
 		{`"copies": 1, "settings": {"last_copy": "serve"}`, "manual"},
 		{`"nodes": ["n1"], "settings": {"moves": "Balance"}`, "balance"},

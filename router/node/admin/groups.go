@@ -164,7 +164,7 @@ func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec api.G
 	for _, p := range replicas {
 		same = same && slices.Contains(spec.Nodes, cat.NodeName(p.Node))
 	}
-	if !same && (len(spec.Nodes) > 0 || g.Copies != spec.Copies) {
+	if !same && !beganOn(cat, &g, spec.Nodes) && (len(spec.Nodes) > 0 || g.Copies != spec.Copies) {
 		return api.GroupStatus{}, false, &api.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other copies"}
 	}
 	if err := checkSameSpec(&g, spec); err != nil {
@@ -172,6 +172,19 @@ func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec api.G
 	}
 	status, err := adm.waitForGroup(ctx, spec.Name)
 	return status, false, err
+}
+
+// beganOn reports whether a group whose copies move by themselves was created on these nodes.
+func beganOn(cat *catalog.Catalog, g *catalog.Group, nodes []string) bool {
+	if g.Settings().Moves == settings.MovesManual || len(g.FirstMembers) != len(nodes) {
+		return false
+	}
+	for _, id := range g.FirstMembers {
+		if !slices.Contains(nodes, cat.NodeName(id)) {
+			return false
+		}
+	}
+	return true
 }
 
 // waitForGroup waits until the group has a primary and all its replicas are open, except standbys.

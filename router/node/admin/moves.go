@@ -11,8 +11,8 @@ import (
 	"lockstep/router/settings"
 )
 
-// SettingsOfNewGroup returns the settings that a new group gets. It heals if the policies choose its
-// nodes, unless the spec says otherwise.
+// SettingsOfNewGroup returns the settings that a new group gets. It heals, unless the spec says
+// otherwise. Named nodes only say where it starts.
 func SettingsOfNewGroup(cat *catalog.Catalog, spec api.GroupSpec) map[string]any {
 	all := map[string]any{}
 	maps.Copy(all, spec.Settings)
@@ -20,9 +20,8 @@ func SettingsOfNewGroup(cat *catalog.Catalog, spec api.GroupSpec) map[string]any
 		dropIdleMoves(all)
 		return all
 	}
-	chosenByPolicies := len(spec.Nodes) == 0
 	hasWitnesses := all["last_copy"] == settings.LastCopyServe
-	if chosenByPolicies && !hasWitnesses && all[settings.KeyMoves] == nil {
+	if !hasWitnesses && all[settings.KeyMoves] == nil {
 		all[settings.KeyMoves] = settings.MovesHeal
 	}
 	return all

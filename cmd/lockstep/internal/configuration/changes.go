@@ -62,12 +62,8 @@ func (p *Plan) placed(file, was *object) *object {
 	if p.o.Nodes != nil || p.o.Copies > 0 {
 		is.nodes, g.Copies = p.o.Nodes, p.o.Copies+len(p.o.Nodes)
 	}
-	if p.o.Lenient && was != nil && is.movesByItself() { // dev names its nodes only for a start
+	if was != nil && is.movesByItself() { // named nodes only say where the group starts
 		is.nodes = nil
-	}
-	if is.nodes != nil && is.movesByItself() && !p.o.Lenient {
-		const leaves = "%s: the group %s has moves=%s, so its copies may leave the named nodes: to keep them there, add the setting moves: manual"
-		p.Warnings = append(p.Warnings, fmt.Sprintf(leaves, is.file, is.Name, is.moves()))
 	}
 	if was != nil {
 		isElsewhere := is.nodes != nil && !sameNodes(is.nodes, was.nodes)

@@ -184,7 +184,6 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 			e.warnf("%s: these may be credentials, and are %s: %s", was.file, hidden, strings.Join(slices.Sorted(maps.Keys(secrets)), ", "))
 		}
 		written := is.forFile(was)
-		e.noteMoves(&object{doc: written.doc}, is)
 		e.Written, texts[was.file] = append(e.Written, was.file), written.textFor(was.file)
 		if was.doc != nil && losesComments(was.source, texts[was.file]) {
 			e.lostComments = append(e.lostComments, fmt.Sprintf("the comments of %s (it differs from the cluster's %s)", was.file, is))

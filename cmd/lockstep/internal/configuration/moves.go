@@ -31,9 +31,6 @@ func (o *object) movesByItself() bool { return o.moves() != "" && o.moves() != s
 // keepMoves fills in the setting of an existing group.
 func (g *groupSpec) keepMoves(present string) {
 	wanted := g.textSetting(settings.KeyMoves)
-	if wanted == "" && present == settings.MovesHeal && g.textSetting("last_copy") == settings.LastCopyServe {
-		present = settings.MovesManual // as the cluster does
-	}
 	switch {
 	case present == "" && wanted == settings.MovesManual: // an older cluster does nothing else
 		delete(g.Settings, settings.KeyMoves)
@@ -71,24 +68,28 @@ func (p *Plan) checkMoves(o *object) error {
 	return nil
 }
 
-// forFile leaves out moves unless it is balance, or the former file has it. So the files of groups that nobody has
-// switched stay as earlier releases wrote them, and those can read them.
+// movesOfNew returns the setting that a group gets if it is created from this spec without one.
+func (o *object) movesOfNew() string {
+	if decoded[groupSpec](o.doc).textSetting("last_copy") == settings.LastCopyServe {
+		return settings.MovesManual
+	}
+	return settings.MovesHeal
+}
+
+// forFile leaves out moves if a new group would get the same, unless the former file has it.
 func (o *object) forFile(former *object) *object {
-	if o.Kind != kindGroup || o.moves() == settings.MovesBalance || former.moves() != "" {
+	if o.Kind != kindGroup || o.moves() != o.movesOfNew() || former.moves() != "" {
 		return o
 	}
 	return o.withSpec(func(g *groupSpec) { delete(g.Settings, settings.KeyMoves) })
 }
 
-// noteMoves remembers the groups whose file would give a new group another setting.
+// noteMoves remembers the groups whose unchanged file would give a new group another setting.
 func (e *Exported) noteMoves(file, is *object) {
 	if is.Kind != kindGroup || file.moves() != "" {
 		return
 	}
-	ofNew := settings.MovesHeal
-	if len(file.nodes) > 0 || decoded[groupSpec](file.doc).textSetting("last_copy") == settings.LastCopyServe {
-		ofNew = settings.MovesManual
-	}
+	ofNew := file.movesOfNew()
 	for _, member := range is.members() {
 		if member.moves() != "" && member.moves() != ofNew {
 			e.otherMoves = append(e.otherMoves, fmt.Sprintf("%s (%s)", member.Name, member.moves()))
