@@ -74,7 +74,7 @@ type Config struct {
 
 	// TypedExpressions makes bools, durations and json keep their types in the expressions and
 	// unions of SQL, such as max(took). A column that mixes types which SQL can't tell apart is then
-	// refused. Nodes of earlier versions ignore it.
+	// refused. Groups with language 10 or later always do that, and nodes of earlier versions ignore it.
 	TypedExpressions bool
 
 	// AddHeaders, if set, is called for each attempt with a context derived from the call's. It

@@ -12,7 +12,7 @@ import (
 	"lockstep/router/columntype"
 )
 
-// What Drizzle has written finds its own row, and is the same in plain rows, nested rows and RETURNING.
+// What Drizzle has written finds its own row, and is the same in plain rows, nested rows, joins and RETURNING.
 // An extra is the same in a nested row and at the top.
 func TestAValueHasOneMeaningInDrizzle(t *testing.T) {
 	c := startCluster(t, clusterOptions{Group: "drizzle", Schema: drizzleValuesSchema(), Env: []string{"TZ=Asia/Kathmandu"}})
@@ -38,9 +38,9 @@ func TestAValueHasOneMeaningInDrizzle(t *testing.T) {
 	}
 }
 
-// drizzleValuesSchema gives things a column for each type, such as of_int.
+// drizzleValuesSchema gives things a column for each type, such as of_int. Its first column by name is always null.
 func drizzleValuesSchema() string {
-	columns := []string{"id: {type: int}", "shelf_id: {type: int, references: shelves}"}
+	columns := []string{"absent: {type: int, optional: true}", "id: {type: int}", "shelf_id: {type: int, references: shelves}"}
 	for _, of := range columntype.All() {
 		declared := of.Name
 		if of.Scaled {

@@ -22,14 +22,15 @@ func checkValuesInGo(t *testing.T, plan valuesPlan) (differences []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	typed := valuesClient(t, client.Config{Servers: []string{plan.Server}, TypedExpressions: true})
-	untyped := valuesClient(t, client.Config{Servers: []string{plan.Server}})
+	c := valuesClient(t, client.Config{Servers: []string{plan.Server}})
 	for _, check := range plan.Checks {
-		c := typed
-		if check.Untyped {
-			c = untyped
+		if check.Table != "" { // only generated code has an iterator, which TestGeneratedTypes checks
+			continue
 		}
 		statement := client.Statement{SQL: check.SQL}
+		if check.ParamFrom != "" {
+			statement.Params = []any{readParam(t, c, plan.Group, check)}
+		}
 		for _, value := range check.Params {
 			param := nativeValue(t, value)
 			if instant, ok := param.(time.Time); ok {
@@ -65,6 +66,15 @@ func checkValuesInGo(t *testing.T, plan valuesPlan) (differences []string) {
 		}
 	}
 	return differences
+}
+
+func readParam(t *testing.T, c *client.Client, group string, check valueCheck) any {
+	sample := map[string]string{"timestamp": "2026-03-01T12:00:00Z", "duration": "0s"}[check.Type]
+	into := reflect.New(rowsFor(t, []typedValue{{check.Type, sample}}))
+	if _, err := c.Select(t.Context(), group, into.Interface(), client.Statement{SQL: check.ParamFrom}, client.SQLOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	return into.Elem().Index(0).Field(0).Elem().Interface()
 }
 
 func valuesClient(t *testing.T, cfg client.Config) *client.Client {

@@ -38,14 +38,18 @@ type valuesPlan struct {
 
 // valueCheck is a statement whose result has the single column v.
 type valueCheck struct {
-	Call   string       `json:"call"` // the client's method: sql, execute or transaction
+	// Call is the client's method: sql, execute or transaction. With rows or queryPages, it iterates over Table,
+	// whose column has the type Type, and executes the statement after the first row.
+	Call   string       `json:"call"`
+	Table  string       `json:"table,omitempty"`
+	Type   string       `json:"type,omitempty"`
 	SQL    string       `json:"sql"`
 	Params []typedValue `json:"params,omitempty"`
 	Want   []typedValue `json:"want"`
 	// Refusal is a part of the error's text, if the statement must fail.
 	Refusal string `json:"refusal,omitempty"`
-	// Untyped takes a client without the option for typed expressions. All other checks have it.
-	Untyped bool `json:"untyped,omitempty"`
+	// ParamFrom is a statement whose only value the client reads, and passes as the param. It has the type Type.
+	ParamFrom string `json:"paramFrom,omitempty"`
 }
 
 // What a client has written equals itself, and comes back as the same value of the same type in the client's language.
@@ -99,23 +103,57 @@ func inventChecks(t *testing.T, in inventor) (checks []valueCheck) {
 		checks = append(checks, writeChecks(column)...)
 		checks = append(checks, equalityChecks(column)...)
 		checks = append(checks, expressionChecks(column)...)
+		checks = append(checks, joinChecks(column)...)
 	}
 	for _, first := range columns {
 		for _, second := range columns {
 			checks = append(checks, unionChecks(first, second)...)
 		}
 	}
-	return append(checks, optionChecks()...)
+	for _, column := range columns {
+		checks = append(checks, iteratorChecks(column)...)
+	}
+	finest := inventor{in.Rand, time.Nanosecond}
+	return slices.Concat(checks, readBackChecks(finest.column("timestamp", *valueDraws)), readBackChecks(finest.column("duration", *valueDraws)))
 }
 
-// optionChecks expect that an expression keeps its released type unless the client has the option.
-func optionChecks() []valueCheck {
-	const longest = "select max(v) as v from durations"
-	return []valueCheck{
-		{Call: "execute", SQL: "update durations set v = ?", Params: []typedValue{{"duration", "90s"}}, Want: []typedValue{}},
-		{Call: "sql", SQL: longest, Want: []typedValue{{"duration", "90s"}}},
-		{Call: "sql", SQL: longest, Want: []typedValue{{"int", "90000000000"}}, Untyped: true},
+// joinChecks read the values from the other side of a join, and expect that each joins only itself.
+func joinChecks(column valueColumn) []valueCheck {
+	join := func(format string, want []typedValue) valueCheck {
+		return valueCheck{Call: "sql", SQL: fmt.Sprintf(format, tableOf(column.typeName)), Want: want}
 	}
+	notNull := column.values[:len(column.values)-1]
+	return []valueCheck{
+		join("select b.v from %[1]s a join %[1]s b using (id) order by id", column.values),
+		join("select b.v from %[1]s a join %[1]s b on b.v = a.v order by a.id", notNull),
+		join("select b.v from %[1]s a left join %[1]s b on b.id = a.id + 1 order by a.id", append(slices.Clone(column.values[1:]), typedValue{Type: "null"})),
+	}
+}
+
+// iteratorChecks expect the rows of one revision, although all are deleted after the first page.
+func iteratorChecks(column valueColumn) (checks []valueCheck) {
+	table := tableOf(column.typeName)
+	for _, call := range []string{"rows", "queryPages"} {
+		checks = append(checks, writeChecks(column)[:2]...)
+		checks = append(checks, valueCheck{Call: call, Table: table, Type: column.typeName, SQL: "delete from " + table, Want: column.values})
+	}
+	return checks
+}
+
+// readBackChecks expect that a time which the client has read finds its row, even if it is finer than the language's own.
+func readBackChecks(column valueColumn) []valueCheck {
+	table := tableOf(column.typeName)
+	checks := []valueCheck{{Call: "execute", SQL: "delete from " + table, Want: []typedValue{}}}
+	for id, value := range column.values {
+		checks = append(checks,
+			valueCheck{Call: "execute", SQL: fmt.Sprintf("insert into %s (id, v) values (%d, %s('%s'))", table, id, value.Type, value.Text), Want: []typedValue{}},
+			valueCheck{
+				Call: "sql", SQL: "select id as v from " + table + " where v = ?", Want: []typedValue{{"int", strconv.Itoa(id)}},
+				ParamFrom: fmt.Sprintf("select v from %s where id = %d", table, id), Type: value.Type,
+			},
+		)
+	}
+	return checks
 }
 
 // placeholder returns the SQL for a param, and the value that a program passes for it.

@@ -2,6 +2,7 @@
 
 import threading
 import unittest
+from functools import partial
 from urllib.parse import parse_qs, urlsplit
 
 from support import COMMITTED, PATIENCE, Async, Blocking, Mock, problem, refusing
@@ -100,11 +101,11 @@ class Failures(Blocking, unittest.TestCase):
             bodies.append(exchange.body)
             exchange.answer(refusal, 422)
 
-        session = self.client(Mock(self, script).address).session
+        session = partial(self.client(Mock(self, script).address).session, role="r")
         error = self.failure(lockstep.Problem, session, expires=600_000)
         self.assertIn("600000 was read as seconds", str(error))
         self.assertNotIn("read as", str(self.failure(lockstep.Problem, session, expires="13h")))
-        self.assertEqual(bodies[1], b'{"expires":"13h"}')
+        self.assertEqual(bodies[1], b'{"role":"r","expires":"13h"}')
 
     def test_a_stream_sends_unanswered_lines_again(self):
         seen = []

@@ -45,20 +45,36 @@ def param(sample):
     return value
 
 
-def run(group, check):
+def iterator(group, check):
+    table, shape = check["table"], {"fields": {"v": check["type"]}}
+    if check["call"] == "rows":
+        return group.rows(table, page_size=2, shape=shape)
+    query = {"steps": [{"scan": {"table": table, "as": "found"}}], "return": "found"}
+    pages = group.query_pages(query, page_size=2, shape={"list": shape})
+    return (row for page in pages for row in page.result)
+
+
+def rows_of(group, check):
     sql, params = check["sql"], [param(sample) for sample in check.get("params", ())]
+    if "paramFrom" in check:
+        params = group.sql(check["paramFrom"]).rows[0]
+    if "table" in check:
+        rows = iterator(group, check)
+        first = next(rows)
+        group.execute([lockstep.Statement(sql)])
+        return [(row["v"],) for row in [first, *rows]]
     if check["call"] == "execute":
-        return group.execute([lockstep.Statement(sql, params)]).result[0]
+        return group.execute([lockstep.Statement(sql, params)]).result[0].rows
     if check["call"] == "transaction":
-        return group.transaction(lambda tx: tx.sql(sql, params)).value
-    return group.sql(sql, params)
+        return group.transaction(lambda tx: tx.sql(sql, params)).value.rows
+    return group.sql(sql, params).rows
 
 
 def differences(group, check):
     sql, wanted = check["sql"], check["want"]
     refusal = check.get("refusal")
     try:
-        rows = run(group, check).rows
+        rows = rows_of(group, check)
     except lockstep.LockstepError as error:
         if not refusal or refusal not in str(error):
             yield f"{sql}: {error}"
@@ -78,12 +94,8 @@ def differences(group, check):
 def main():
     plan = json.load(sys.stdin.buffer)
     lines = []
-    with (
-        lockstep.Client(plan["server"], typed_expressions=True) as typed,
-        lockstep.Client(plan["server"]) as untyped,
-    ):
+    with lockstep.Client(plan["server"]) as client:
         for check in plan["checks"]:
-            client = untyped if check.get("untyped") else typed
             lines.extend(differences(client.group(plan["group"]), check))
     print(json.dumps(lines))
 

@@ -49,7 +49,7 @@ export interface ClientOptions {
   compression?: "gzip";
   /**
    * Makes bools, durations and json keep their types in the expressions and unions of SQL, such as max(took). A column
-   * that mixes types which SQL can't tell apart is then refused. Nodes of earlier versions ignore it.
+   * that mixes types which SQL can't tell apart is then refused. Groups with language 10 or later always do that.
    */
   typedExpressions?: boolean;
   /**

@@ -4,8 +4,8 @@ import { inspect, isDeepStrictEqual } from "node:util";
 import { Client, decimal, parse } from "lockstep-client";
 
 const plan = await json(process.stdin);
-const typedClient = new Client({ servers: plan.server, typedExpressions: true });
-const untypedClient = new Client({ servers: plan.server });
+const client = new Client({ servers: plan.server });
+const group = client.group(plan.group);
 
 const integer = (text) => (Number.isSafeInteger(Number(text)) ? Number(text) : BigInt(text));
 
@@ -38,15 +38,31 @@ function param(sample) {
   return looksRounded ? value.toExponential() : value;
 }
 
+/** Takes the rows of an iterator, and executes the statement after the first. */
+async function underWrite(iterator, sql) {
+  const rows = [];
+  for await (const row of iterator) {
+    if (rows.push(row) === 1) await group.execute([{ sql }]);
+  }
+  return { rows };
+}
+
+async function* scanned(table, shape) {
+  const query = { steps: [{ scan: { table, as: "found" } }], return: "found" };
+  for await (const page of group.queryPages(query, { limit: 2, shape: { list: shape } })) yield* page.result;
+}
+
 const calls = {
-  sql: (group, sql, params) => group.sql(sql, params),
-  execute: async (group, sql, params) => (await group.execute([{ sql, params }])).result[0],
-  transaction: async (group, sql, params) => (await group.transaction((tx) => tx.sql(sql, params))).value,
+  sql: (sql, params) => group.sql(sql, params),
+  execute: async (sql, params) => (await group.execute([{ sql, params }])).result[0],
+  transaction: async (sql, params) => (await group.transaction((tx) => tx.sql(sql, params))).value,
+  rows: (sql, _, table, shape) => underWrite(group.rows(table, { limit: 2, shape }), sql),
+  queryPages: (sql, _, table, shape) => underWrite(scanned(table, shape), sql),
 };
 
-async function differencesOf({ call, sql, params = [], want, refusal, untyped }) {
-  const group = (untyped ? untypedClient : typedClient).group(plan.group);
-  const result = calls[call](group, sql, params.map(param));
+async function differencesOf({ call, sql, params = [], want, refusal, table, type, paramFrom }) {
+  const values = paramFrom ? [(await group.sql(paramFrom)).rows[0].v] : params.map(param);
+  const result = calls[call](sql, values, table, { fields: { v: type } });
   if (refusal) {
     const got = await result.then(() => "no error", String);
     return got.includes(refusal) ? [] : [`${sql}: got ${got}, want ${refusal}`];
@@ -64,5 +80,4 @@ for (const check of plan.checks) {
   differences.push(...(await differencesOf(check).catch((error) => [`${check.sql}: ${error}`])));
 }
 console.log(JSON.stringify(differences));
-typedClient.close();
-untypedClient.close();
+client.close();

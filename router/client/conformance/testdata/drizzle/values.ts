@@ -8,10 +8,8 @@ import { open, shelfWith } from "./version.js";
 
 const servers = String(process.env.LOCKSTEP_SERVER).split(",");
 const group = String(process.argv[2]);
-const client = new Client({ servers, typedExpressions: true });
-const untypedClient = new Client({ servers });
+const client = new Client({ servers });
 const db = open(client.group(group));
-const untyped = open(untypedClient.group(group));
 
 type Reader = Pick<typeof db, "query">;
 type Thing = typeof things.$inferSelect;
@@ -58,7 +56,7 @@ async function checkExtra(about: string, reader: Reader, expression: string): Pr
   const extras = { value: sql.raw(expression).as("value") };
   const config = { columns: {}, extras, orderBy };
   const top = await reader.query.things.findMany(config);
-  const shelf = await reader.query.shelves.findFirst({ with: { things: config } });
+  const shelf = await reader.query.shelves.findFirst({ where: shelfWith(1), with: { things: config } });
   compare(`${about}, the extra ${expression}`, shelf?.things, top);
   const deep = await reader.query.things.findFirst({ with: { shelf: { with: { things: config } } } });
   compare(`${about}, the deep extra ${expression}`, deep?.shelf?.things, top);
@@ -73,7 +71,8 @@ async function checkType(type: string, values: unknown[]): Promise<void> {
   compare(`${type}, returning`, written.map((row) => row[name]), values);
 
   await checkRows(type, db, written);
-  await checkRows(`${type} without typedExpressions`, untyped, written);
+  const joined = await db.select().from(shelves).leftJoin(things, eq(things.shelf_id, shelves.id)).orderBy(shelves.id, things.id);
+  compare(`${type}, left join`, joined.map((row) => row.things), [...written, null]);
   for (const row of written) {
     const value = row[name];
     const condition = value === null ? isNull(column) : eq(column, value);
@@ -93,7 +92,7 @@ async function checkType(type: string, values: unknown[]): Promise<void> {
   });
 }
 
-await db.insert(shelves).values({ id: 1 });
+await db.insert(shelves).values([{ id: 1 }, { id: 2 }]);
 const samples: Record<string, { type: string; text: string }[]> = JSON.parse(readFileSync("values.json", "utf8"));
 for (const [type, typed] of Object.entries(samples)) {
   const values = typed.map((sample) => (natives[sample.type] ?? String)(sample.text));
@@ -104,5 +103,4 @@ for (const expression of ["json_array('a', id)", "id > 1", "duration('90s')", "d
 }
 
 client.close();
-untypedClient.close();
 console.log(differences.join("\n") || "ok");

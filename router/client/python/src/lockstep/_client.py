@@ -79,7 +79,7 @@ class BaseClient:
             batches: Whether concurrent transactions, and concurrent reads, may share a request.
             typed_expressions: Whether bools, durations and json keep their types in the expressions
                 and unions of SQL, such as max(took). A column that mixes types which SQL can't
-                tell apart is then refused. Earlier nodes ignore it.
+                tell apart is then refused. Groups with language 10 or later always do that.
         """
         context = _context(ca, cert, key, tls)
         listed = servers.split(",") if isinstance(servers, str) else servers

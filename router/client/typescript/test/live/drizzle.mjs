@@ -233,6 +233,16 @@ export default {
     }
   },
 
+  async "a column that Drizzle takes for text has one form in plain and nested rows"(_, { shop }) {
+    const texts = sqliteTable("things", { id: integer().primaryKey(), owner: integer(), at: text(), doc: text() });
+    const by = relations(texts, ({ one }) => ({ by: one(owners, { fields: [texts.owner], references: [owners.id] }) }));
+    const ofOwners = relations(owners, ({ many }) => ({ texts: many(texts) }));
+    const db = drizzle(shop, { schema: { owners, texts, by, ofOwners } });
+    const { id } = await db.insert(owners).values({ name: "texts" }).returning().get();
+    const plain = await db.insert(texts).values({ owner: id, at: "2026-03-01T12:00:00Z", doc: "[1]" }).returning();
+    assert.deepEqual((await db.query.owners.findFirst({ where: named("texts"), with: { texts: true } })).texts, plain);
+  },
+
   async "a Date that Drizzle has read finds its row, until it is changed"(_, { shop }) {
     const db = drizzle(shop, { schema });
     const exact = "1969-12-31T23:59:59.123456789Z";
