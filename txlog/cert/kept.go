@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -35,12 +36,13 @@ type keptLists struct {
 
 // OpenKept reads the file, if it exists.
 func OpenKept(file string) (*Kept, error) {
-	text, err := ReadList(file)
-	if err != nil {
+	text, err := readFile(file)
+	exists := !errors.Is(err, os.ErrNotExist)
+	if exists && err != nil {
 		return nil, err
 	}
 	lists, err := parseLists(text)
-	if err != nil || text != nil && lists == nil {
+	if err != nil || exists && lists == nil {
 		return nil, fmt.Errorf("%s is damaged: replace it with the authority's ca.crl (%w)", file, cmp.Or(err, errNoList))
 	}
 	k := &Kept{file: file}

@@ -62,7 +62,9 @@ func (c *Catalog) addCounter(row value.Value) error {
 	case MovesPausedCounter:
 		c.Moves.Paused = Number(row, "next") != 0
 	case CallersCounter:
-		c.callers.on = Number(row, "next") != 0
+		c.callers.chosen, c.callers.on = true, Number(row, "next") != 0
+	case BeganOpenCounter:
+		c.callers.beganOpen = true
 	default:
 		c.addReached(row)
 		c.addCreated(row)
