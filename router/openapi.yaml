@@ -1244,6 +1244,7 @@ paths:
         - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
         - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
+        - {name: keep_sequences, in: query, schema: {type: boolean}, description: 'Don''t let the sequences of an earlier state jump by a million'}
         - {name: settings, in: query, schema: {type: boolean}, description: 'The group gets the recorded settings and labels by default. With true, a recording that lacks them is refused; false gives it the defaults'}
         - {name: history, in: query, schema: {type: boolean}, description: 'Whether the group keeps the past, in which its readers see deleted rows. A fork needs this parameter; a recording keeps its past by default'}
         - {name: cluster, in: query, schema: {type: boolean}, description: 'The group is part of the restore that /v1/cluster/restore has begun'}
@@ -1269,6 +1270,7 @@ paths:
         - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
         - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
+        - {name: keep_sequences, in: query, schema: {type: boolean}, description: 'Don''t let the sequences of an earlier state jump by a million'}
         - {name: settings, in: query, schema: {type: boolean}, description: 'The group gets the recorded settings and labels by default. With true, a recording that lacks them is refused; false gives it the defaults'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
@@ -2794,6 +2796,7 @@ components:
         heartbeat_timeout: {type: string}
         heartbeat_retries: {type: integer, format: int64}
         key_retention: {type: string, description: How long the outcomes of client-supplied ids are kept}
+        used_ids: {type: string, enum: [keep, forget], description: 'Whether a committed id stays used after its outcome has ended. Answers leave out the default, keep'}
         timers_per_second: {type: integer, format: int64, description: The most delayed calls and runs of schedules}
         update_windows: {type: array, items: {type: object, additionalProperties: true}}
         file_quota: {type: string, description: 'The most bytes in files and unfinished uploads, such as 100GiB'}
@@ -3027,7 +3030,7 @@ components:
       properties:
         value: {nullable: true, description: 'Of the topic''s type'}
         key: {type: string, description: 'Messages with the same key are delivered in order'}
-        id: {type: string, description: 'Repeating it appends nothing, for as long as transaction ids are kept. It belongs to the caller: if another has used it, readers see it with a suffix'}
+        id: {type: string, description: 'Repeating it appends nothing. Another message with it gets `idempotency_key_reused`, and any after `key_retention` gets `id_used`. It belongs to the caller: if another has used it, readers see it with a suffix'}
         delay: {$ref: '#/components/schemas/Duration'}
     Appended:
       type: object
@@ -3361,6 +3364,7 @@ components:
         waits_for: {type: array, items: {type: string}, description: What the oldest waiting erasure waits for}
         nodes: {type: array, items: {$ref: '#/components/schemas/NodeErasure'}}
         remains: {type: array, items: {$ref: '#/components/schemas/Remainder'}}
+        keeps_id_hashes: {type: boolean, description: 'The hashes of committed ids stay, because the setting `used_ids` is keep'}
     NodeErasure:
       type: object
       required: [node, confirmed]
@@ -3949,6 +3953,7 @@ components:
       properties:
         group: {type: string}
         token: {type: string, description: 'Identifies the plan. Sending it back executes the plan, unless the facts have changed'}
+        may_revive_access: {type: boolean, description: 'Revoked tokens may work again, which the order must confirm'}
         node: {type: string, description: 'The node with the copy to rebuild from: the reachable one that would win an election'}
         revision: {type: integer, format: int64, description: 'The applied revision of that copy. `unapplied` counts its later log entries, which are applied first'}
         unapplied: {type: integer, format: int64}
@@ -3975,6 +3980,9 @@ components:
       properties:
         token: {type: string}
         by: {type: string, description: 'Who decided, for the record'}
+        resume: {type: boolean, description: 'Leave schedules, delayed calls and push consumers running. By default they are paused, because they could repeat what was lost'}
+        keep_sequences: {type: boolean, description: 'Don''t let sequences jump by a million, although they may then issue a number twice'}
+        revive_access: {type: boolean, description: 'Confirms that revoked tokens may work again. It is required if the plan has `may_revive_access`'}
     RecoveryResult:
       type: object
       description: 'A group that was rebuilt.'
@@ -4024,6 +4032,7 @@ components:
       properties:
         site: {type: string}
         token: {type: string, description: 'Identifies the plan. It is empty if the site is active already'}
+        may_revive_access: {type: boolean, description: 'Revoked tokens may work again, which the order must confirm'}
         groups: {type: array, items: {$ref: '#/components/schemas/KeptGroup'}, description: 'The catalog, named system, and each group of which the site has a copy'}
         warnings: {type: array, items: {type: string}}
     KeptGroup:
@@ -4045,6 +4054,8 @@ components:
         token: {type: string}
         by: {type: string, description: 'Who decided, for the record'}
         resume: {type: boolean, description: 'Leave schedules, delayed calls and push consumers running. By default they are paused, because they could repeat what was lost'}
+        keep_sequences: {type: boolean, description: 'Don''t let sequences jump by a million, although they may then issue a number twice'}
+        revive_access: {type: boolean, description: 'Confirms that revoked tokens may work again. It is required if the plan has `may_revive_access`'}
     Overridden:
       type: object
       description: 'The nodes whose fence an operator has opened.'

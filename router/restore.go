@@ -119,6 +119,7 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	spec.Bytes = int64(rq.HTTP.Request.Header.ContentLength())
 	spec.Name, spec.Wait, spec.By, from = rq.Group, rq.Timeout, string(args.Peek("by")), string(args.Peek("from"))
 	spec.WithSettings, spec.OfCluster = rq.Flag("settings", false), rq.Flag("cluster", false)
+	spec.KeepSequences = rq.Flag("keep_sequences", false)
 	spec.DefaultSettings = !rq.Flag("settings", true)
 	spec.NoHistory = rq.route.Name == routeRestoreNoHistory || !rq.Flag("history", true)
 	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {

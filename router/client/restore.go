@@ -42,6 +42,8 @@ type RestoreOptions struct {
 	// WithHistory keeps the past, so the new group's readers can see deleted rows. A fork needs this or NoHistory.
 	// A recording keeps its past by default.
 	WithHistory bool
+	// KeepSequences keeps the sequences from jumping by a million, so they may issue a number twice.
+	KeepSequences bool
 }
 
 // Restore creates a new group from a recording, or from another group's history if body is nil. It
@@ -66,6 +68,7 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 		query.Set("settings", "false")
 	}
 	setFlag(query, "history", o.WithHistory && o.From != "" && !o.NoHistory)
+	setFlag(query, "keep_sequences", o.KeepSequences)
 	if o.OfCluster {
 		query.Set("cluster", "true")
 	}

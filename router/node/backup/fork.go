@@ -27,6 +27,8 @@ func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string)
 	from := "now"
 	if spec.AtRevision != 0 || spec.AtMillis != 0 {
 		from = "start"
+	} else {
+		spec.KeepSequences = true // the present state lacks no transaction
 	}
 	rec, err := bk.Exporter.Export(begin, group, api.ExportOptions{From: from})
 	var p *api.Problem

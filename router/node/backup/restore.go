@@ -239,6 +239,7 @@ func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *api.Restor
 		Revision: spec.AtRevision, TimeMillis: spec.AtMillis,
 		Incarnation: cat.LastIncarnation(spec.Name) + 1, BegunMillis: bk.Self.Clock.Now().UnixMilli(),
 		Home: home, Format: bk.Catalog.ClusterFormat(), Continues: spec.OfCluster, GuardRewrite: guard,
+		SkipsNumbers: !spec.KeepSequences,
 	})
 	if err != nil {
 		return nil, err

@@ -31,6 +31,8 @@ const (
 	copiesPatience = 30 * time.Minute
 )
 
+const keepSequencesHelp = "don't let the sequences of an earlier state jump by a million, although they may then issue a number twice"
+
 // restoreRun is one run of lockstep cluster restore.
 type restoreRun struct {
 	app  *cli.App
@@ -41,7 +43,8 @@ type restoreRun struct {
 	plan *clusterPlan
 	from *backupFlags
 	// revive restores access as it was at the point, in spite of later revocations.
-	revive bool
+	revive        bool
+	keepSequences bool
 	// revoked has the ids of the point's tokens that must not come back.
 	revoked []string
 }
@@ -49,7 +52,7 @@ type restoreRun struct {
 func clusterRestore(a *cli.App) *cobra.Command {
 	var from backupFlags
 	var at string
-	var onlyPlan, yes, revive bool
+	var onlyPlan, yes, revive, keepSequences bool
 	c := command.Remote(a, &cobra.Command{
 		Use:   "restore SOURCE",
 		Short: "Fill a new, empty cluster from the backup of a whole cluster",
@@ -94,7 +97,7 @@ lockstep cluster resume. So you can rehearse this beside the original.`,
 		} else if err != nil {
 			return err
 		}
-		r := &restoreRun{app: a, cmd: cmd, conn: conn, form: form, from: &from, revive: revive}
+		r := &restoreRun{app: a, cmd: cmd, conn: conn, form: form, from: &from, revive: revive, keepSequences: keepSequences}
 		if r.cl, err = conn.Client(); err != nil {
 			return err
 		}
@@ -120,6 +123,7 @@ lockstep cluster resume. So you can rehearse this beside the original.`,
 	c.Flags().StringVar(&at, "at", "", "restore the last consistent moment up to this `TIME`, such as 2026-01-31T12:00:00Z")
 	c.Flags().BoolVar(&onlyPlan, "plan", false, "only check the files and show the plan")
 	c.Flags().BoolVar(&revive, reviveFlag, false, "restore tokens and roles as they were at the point, even if they were revoked later")
+	c.Flags().BoolVar(&keepSequences, "keep-sequences", false, keepSequencesHelp)
 	c.Flags().BoolVar(&yes, "yes", false, "don't ask on a terminal")
 	return c
 }
@@ -242,7 +246,7 @@ func (r *restoreRun) fill(now api.ClusterRestore) error {
 		}
 	}
 	err := r.plan.each(r.cmd.Context(), r.app, "restoring", r.missing(now), func(g groupPlan, recording io.Reader) error {
-		o := client.RestoreOptions{Copies: g.Copies, By: cli.WhoAmI(), Wait: r.conn.Timeout, WithSettings: true, OfCluster: true}
+		o := client.RestoreOptions{Copies: g.Copies, By: cli.WhoAmI(), Wait: r.conn.Timeout, WithSettings: true, OfCluster: true, KeepSequences: r.keepSequences}
 		_, err := r.cl.Restore(r.cmd.Context(), g.Name, o, recording)
 		return err
 	})
