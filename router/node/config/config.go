@@ -196,7 +196,8 @@ func applyCores(all int) int { return max(1, min(all/2, maxApplyCores)) }
 
 // NoClusterError says that a node with an empty folder belongs to no cluster.
 func (c *Config) NoClusterError() error {
-	return Mistake{fmt.Errorf("the data folder %s is new: give --bootstrap to create a cluster with node %s, or --join with the raft address of a member", c.Data, c.Name)}
+	return Mistake{fmt.Errorf("the data folder %s is new: give --bootstrap to create a cluster with node %s, or --join with the raft address of a member; "+
+		"for production, list all new nodes in --join, and run lockstep cluster init", c.Data, c.Name)}
 }
 
 // Mistake is an error in the configuration that shows only when the node starts.

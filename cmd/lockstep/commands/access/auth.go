@@ -145,7 +145,7 @@ func firstAdmin(ctx context.Context, conn *cli.Connection, name string) (string,
 }
 
 func authDisable(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "disable", Short: "Turn authentication off: everybody may do everything", Args: cobra.NoArgs}
+	c := &cobra.Command{Use: "disable", Short: "Turn authentication off: a request without a token may do everything", Args: cobra.NoArgs}
 	return a.RequestCommand(c, cli.Request{
 		What: cli.FixedText("turning authentication off"),
 		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
@@ -171,7 +171,7 @@ func authTable(a *cli.App, cmd *cobra.Command, w io.Writer, doc json.RawMessage)
 	if err := cli.DecodeAnswer(doc, &e); err != nil {
 		return err
 	}
-	text := "Authentication is off: everybody may do everything."
+	text := "Authentication is off: a request without a token may do everything."
 	if e.Enabled {
 		text = "Authentication is on."
 	}

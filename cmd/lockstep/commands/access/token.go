@@ -234,7 +234,7 @@ func tokenList(a *cli.App) *cobra.Command {
 			if err := t.Write(w); err != nil || list.Enabled {
 				return err
 			}
-			_, err := fmt.Fprintln(w, "Authentication is off: everybody may do everything.")
+			_, err := fmt.Fprintln(w, "Authentication is off: a request without a token may do everything.")
 			return err
 		},
 	})
