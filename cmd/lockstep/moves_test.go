@@ -41,6 +41,12 @@ func TestSlowTheConsoleAndTheCommandsShowAMove(t *testing.T) {
 	says("partition moves", "No copy needs to move.", "n3    n4  done")
 	says("audit", "move begun", "move done")
 
+	// Named nodes only say where a group starts, so the healed copy is no drift.
+	folder := t.TempDir()
+	says("cluster export --out " + folder)
+	writeFileIn(t, folder, "groups/bank/group.yaml", "{nodes: [n1, n2, n3], settings: {heal_after: 1s}}")
+	says("apply --check "+folder, "0 to change")
+
 	says("group settings bank moves=balance")
 	policy := tempFile(t, "off-n1.yaml", `{policy: off-n1, task: copy, require: ["node.name != 'n1'"]}`)
 	says("policy apply --dry-run "+policy, "first moves", "blocked")

@@ -37,7 +37,7 @@ func TestSlowARestoreGivesNobodyMoreAccess(t *testing.T) {
 		admin.run("policy", "apply", tempFile(t, "policy.yaml", fmt.Sprintf(`{policy: old-%s, task: %[1]s, require: ["node.name == 'n1'"]}`, task)))
 	}
 	today := strings.ToLower(time.Now().UTC().Format("Mon"))
-	admin.run("group", "settings", "us", "last_copy=serve", `update_windows=[{"deny": "updates", "days": "`+today+`"}]`)
+	admin.run("group", "settings", "us", "last_copy=serve", "moves=manual", `update_windows=[{"deny": "updates", "days": "`+today+`"}]`)
 	thief, clerk := admin.caller("thief", "writer"), admin.caller("clerk", "clerk")
 	reader, owner := admin.caller("analyst", "reader"), admin.caller("owner", "admin@old*")
 	limited := admin.caller("limited", "admin", "--rate", "2", "--max-bytes", "200")

@@ -250,10 +250,8 @@ func TestWhichGroupsHeal(t *testing.T) {
 	if _, text := m.asWithAgent("lockstep", "/v1/groups/g0/settings"); strings.Contains(text, "moves") {
 		t.Errorf("an earlier command line gets %s", text)
 	}
-	wantParts(t, m.must("PUT", "/v1/groups/g0/settings", `{"last_copy": "serve"}`), `"moves":"manual"`)
-	m.must("POST", "/v1/groups", `{"name": "whole", "copies": 1}`)
-	whole := strings.Replace(m.must("GET", "/v1/groups/whole/settings", ""), `"stop"`, `"serve"`, 1)
-	wantParts(t, m.must("PUT", "/v1/groups/whole/settings", whole), `"moves":"manual"`)
+	m.refuses("PUT", "/v1/groups/g0/settings", `{"last_copy": "serve"}`, 422, "invalid", "set moves=manual")
+	m.must("PUT", "/v1/groups/g0/settings", `{"last_copy": "serve", "moves": "manual"}`)
 	m.refuses("PUT", "/v1/groups/g0/settings", `{"moves": "heal"}`, 422, "invalid", "can't be combined with last_copy=serve")
 	m.refuses("PUT", "/v1/groups/g4/settings", `{"last_copy": "serve"}`, 422, "invalid", "moves=balance can't be combined")
 }

@@ -85,7 +85,7 @@ func TestSlowGroupSettings(t *testing.T) {
 		t.Errorf("the defaults are %s", text)
 	}
 	nodes[1].must("PUT", "/v1/groups/bank/settings", `{"heartbeat": "50ms"}`)
-	nodes[2].must("PUT", "/v1/groups/bank/settings", `{"last_copy": "serve"}`)
+	nodes[2].must("PUT", "/v1/groups/bank/settings", `{"last_copy": "serve", "moves": "manual"}`)
 	want := `"heartbeat":"50ms","heartbeat_retries":3,"heartbeat_timeout":"300ms","key_retention":"24h","last_copy":"serve"`
 	for _, n := range nodes {
 		if text := n.must("GET", "/v1/groups/bank/settings", ""); !strings.Contains(text, want) {

@@ -1,8 +1,6 @@
 package settings
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"time"
 )
@@ -40,17 +38,4 @@ func (s Settings) WithoutMoves() Settings {
 func movesBesideWitnesses(moves string) string {
 	return fmt.Sprintf("moves=%s can't be combined with last_copy=serve, because a witness would take the free node: "+
 		"set moves=manual or last_copy=stop", moves)
-}
-
-// endHealingForWitnesses resets moves=heal if a change asks for last_copy=serve and doesn't mention moves.
-// New groups heal unasked, and that must not make a script fail that was written before they did.
-// Such a script may also send back all that it has read.
-func endHealingForWitnesses(old, merged, change map[string]json.RawMessage) {
-	_, mentionsMoves := change[KeyMoves]
-	serves := string(merged["last_copy"]) == `"`+LastCopyServe+`"`
-	heals := string(merged[KeyMoves]) == `"`+MovesHeal+`"`
-	isSentBack := len(change) == len(Names()) && bytes.Equal(old[KeyMoves], merged[KeyMoves])
-	if serves && heals && (!mentionsMoves || isSentBack) {
-		delete(merged, KeyMoves)
-	}
 }

@@ -218,7 +218,6 @@ func Merge(before, change []byte) ([]byte, []Problem) {
 		}
 		merged[key] = normalJSON(key, v)
 	}
-	endHealingForWitnesses(old, merged, next)
 	raw, err := json.Marshal(merged) // keys are sorted, so equal settings have equal text
 	if err != nil {
 		return nil, []Problem{{"", err.Error()}}

@@ -64,7 +64,7 @@ func (k *Keeper) FailoverPlan(ctx context.Context, site string) (api.FailoverPla
 	if away := k.away(cat.NodesIn(site)); away != nil {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("no answer from %s in site %s, whose copies may have more: if possible, start them first", api.JoinNames(away, "and"), site))
 	}
-	if k.Self.Config.BackupCluster != "" {
+	if k.Self.Config.MayBackUpCluster() {
 		p.Warnings = append(p.Warnings,
 			"the cluster's backup may have more than these revisions: lockstep backup list GROUP shows how far it reaches; "+
 				"its folder stays, so you can restore from it after the failover")

@@ -50,8 +50,8 @@ func groupCreate(a *cli.App) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "the `NODES` that hold its copies")
-	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; it also replaces lost ones")
+	c.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "the `NODES` on which its copies start")
+	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses")
 	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
 	return a.RequestCommand(c, cli.Request{
 		What: func(args []string) string { return "creating the group " + args[0] },
