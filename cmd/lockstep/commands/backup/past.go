@@ -58,9 +58,16 @@ func (r *backupFlags) clusterFolder(ctx context.Context, names []string) (string
 	return folder, err
 }
 
-// noteUnnamedPacks warns if files lie beside their group's sign, and don't include it. That happens
-// when a shell expands a narrower pattern than GROUP-*.
+// noteUnnamedPacks says what unnamedPacks has found.
 func noteUnnamedPacks(w io.Writer, names []string) {
+	for _, sentence := range unnamedPacks(names) {
+		fmt.Fprintln(w, sentence)
+	}
+}
+
+// unnamedPacks has a sentence for each group whose files lie beside its sign, and don't include it. That happens
+// when a shell expands a narrower pattern than GROUP-*.
+func unnamedPacks(names []string) (sentences []string) {
 	seen := map[string]bool{}
 	for _, name := range names {
 		seen[filepath.Clean(name)] = true
@@ -74,10 +81,12 @@ func noteUnnamedPacks(w io.Writer, names []string) {
 			}
 			seen[sign] = true
 			if _, err := os.Stat(sign); err == nil {
-				fmt.Fprintf(w, "This leaves out the logs of %s that are in packs. For its newest state, name '%s-*'.\n", cli.Plain(b.Group), cli.Plain(folder+b.Group))
+				const leavesOut = "This leaves out the logs of %s that are in packs. For its newest state, name '%s-*'."
+				sentences = append(sentences, fmt.Sprintf(leavesOut, cli.Plain(b.Group), cli.Plain(folder+b.Group)))
 			}
 		}
 	}
+	return sentences
 }
 
 // wholeGroups recognizes FOLDER/GROUP-*. If a shell has expanded that, the signs tell the group, and the

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/backups"
 )
 
@@ -21,5 +22,13 @@ func TestFilesWithoutTheirSignGetAWarning(t *testing.T) {
 		if strings.Count(said.String(), "in packs") != want {
 			t.Errorf("%q: %q", names, &said)
 		}
+	}
+
+	// Those files end before the newest state, so a restore must be told the point.
+	restore := restoreCommand(new(cli.App))
+	restore.SetContext(t.Context())
+	err := restoreGroup(new(cli.App), restore, new(restoreFlags), []string{state}, "again")
+	if cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), "give --at") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -40,7 +40,7 @@ type restoreFlags struct {
 func (f *restoreFlags) flags(c *cobra.Command) {
 	f.conn.AddFlags(c)
 	f.form.AddFlag(c)
-	c.Flags().StringSliceVar(&f.Nodes, "nodes", nil, "the `NODES` that hold its copies")
+	c.Flags().StringSliceVar(&f.Nodes, "nodes", nil, "the `NODES` on which its copies start")
 	c.Flags().IntVar(&f.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; default 3, or as many as there are nodes")
 	c.Flags().BoolVar(&f.WithSettings, "with-settings", false, "fail if the original's settings and labels are unknown")
 	c.Flags().BoolVar(&f.DefaultSettings, "default-settings", false, "give it the default settings and no labels, instead of the original's")
@@ -131,7 +131,9 @@ func restoreGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, names []strin
 	} else if !errors.Is(err, clusterbackup.ErrNone) {
 		return err
 	}
-	noteUnnamedPacks(cmd.ErrOrStderr(), names)
+	if sentences := unnamedPacks(names); sentences != nil && f.At == "" {
+		return cli.Usagef("nothing was restored. %s For an earlier one, give --at", strings.Join(sentences, " "))
+	}
 	all, err := f.from.find(cmd.Context(), names...)
 	if err != nil {
 		return err
