@@ -3,14 +3,15 @@ package system
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const byteOrderMark = "\ufeff"
@@ -131,13 +132,12 @@ func ScanLines(data []byte, atEOF bool) (n int, line []byte, err error) {
 }
 
 type textReader struct {
-	in       *bufio.Reader
-	unixEnds bool
-	wide     binary.ByteOrder // of UTF-16; nil for UTF-8
+	in        *bufio.Reader
+	unixEnds  bool
+	converted bool // from UTF-16
 
-	line     int     // of the next character; 0 until the encoding is known
-	previous rune    // 0 at the beginning
-	recent   [5]byte // the last bytes of UTF-16
+	line     int  // of the next character; 0 until the encoding is known
+	previous rune // 0 at the beginning
 	decoded  bytes.Buffer
 	ready    int // how many of the decoded bytes may be returned
 	err      error
@@ -146,7 +146,7 @@ type textReader struct {
 func (r *textReader) Read(p []byte) (int, error) {
 	if r.line == 0 {
 		r.line = 1
-		r.err = r.findEncoding()
+		r.err = r.begin()
 	}
 	// Take all that has arrived, because callers send it in batches, but wait only for the first line.
 	for r.err == nil && (r.ready == 0 || r.ready < len(p) && r.hasArrived()) {
@@ -166,24 +166,18 @@ func (r *textReader) Read(p []byte) (int, error) {
 // hasArrived reports whether the next character can be read without waiting.
 func (r *textReader) hasArrived() bool {
 	waiting, _ := r.in.Peek(r.in.Buffered())
-	return len(waiting) >= utf8.UTFMax || r.wide == nil && utf8.FullRune(waiting)
+	return utf8.FullRune(waiting)
 }
 
-func (r *textReader) findEncoding() error {
+// begin lets the library decode UTF-16. That waits for three bytes, which a short first line must not do.
+func (r *textReader) begin() error {
+	const lowestMark = 0xfe // UTF-8 has no byte from this one on
 	head, err := r.in.Peek(1)
-	if err != nil || 0 < head[0] && head[0] < 0xfe { // a short first line must not wait for more
-		return err
+	if err == nil && head[0] >= lowestMark {
+		r.in = bufio.NewReaderSize(transform.NewReader(r.in, unicode.BOMOverride(transform.Nop)), readAheadBytes)
+		r.converted = true
 	}
-	head, _ = r.in.Peek(4) // the text may be shorter
-	switch {
-	case string(head) == "\xff\xfe\x00\x00", string(head) == "\x00\x00\xfe\xff":
-		return r.refuse("it is UTF-32")
-	case bytes.HasPrefix(head, []byte("\xff\xfe")):
-		r.wide = binary.LittleEndian
-	case bytes.HasPrefix(head, []byte("\xfe\xff")):
-		r.wide = binary.BigEndian
-	}
-	return nil
+	return err
 }
 
 func (r *textReader) refuse(cause string) error {
@@ -197,7 +191,7 @@ func (r *textReader) decode() error {
 	case err != nil:
 		return err
 	case c == 0:
-		return r.refuse("it has a zero byte, like UTF-16 without a byte order mark or a binary file")
+		return r.refuse("it has a zero byte, like UTF-16 without a byte order mark, UTF-32 or a binary file")
 	case c == rune(ctrlZ[0]) && r.atEnd():
 		return io.EOF
 	case c == '\ufeff' && r.previous == 0:
@@ -223,7 +217,7 @@ func (r *textReader) atEnd() bool {
 func (r *textReader) copyASCII() {
 	waiting, _ := r.in.Peek(r.in.Buffered())
 	n := 0
-	for r.wide == nil && n < len(waiting) && ' ' <= waiting[n] && waiting[n] < utf8.RuneSelf {
+	for n < len(waiting) && ' ' <= waiting[n] && waiting[n] < utf8.RuneSelf {
 		n++
 	}
 	r.decoded.Write(waiting[:n])
@@ -244,56 +238,17 @@ func (r *textReader) endLine(c rune) {
 }
 
 func (r *textReader) next() (rune, error) {
-	if r.wide != nil {
-		return r.nextWide()
-	}
 	c, size, err := r.in.ReadRune()
-	if c == utf8.RuneError && size == 1 {
+	switch {
+	case c == 0x0a0d && r.converted: // no character, but the bytes CR LF, with which cmd ends a line that it appends
+		return 0, r.refuse("it is UTF-16 to which text in another encoding was appended")
+	case c != utf8.RuneError:
+	case size == 1:
 		_ = r.in.UnreadRune() // it follows ReadRune
 		wrong, _ := r.in.ReadByte()
 		return 0, r.refuse(fmt.Sprintf("the byte 0x%02X suggests Windows-1252 (Latin-1) or another old encoding", wrong))
+	case r.converted: // the library has replaced what it couldn't read
+		return 0, r.refuse("it is UTF-16 with a damaged character")
 	}
 	return c, err
-}
-
-func (r *textReader) nextWide() (rune, error) {
-	units, err := r.in.Peek(2)
-	if err == nil && utf16.IsSurrogate(rune(r.wide.Uint16(units))) {
-		units, err = r.in.Peek(4)
-	}
-	if r.endsNarrowLine(units) {
-		return 0, r.refuse("it is UTF-16 to which text in another encoding was appended")
-	}
-	if errors.Is(err, io.EOF) && len(units) > 0 && string(units) != ctrlZ {
-		return 0, r.refuse("it is UTF-16 that ends within a character")
-	}
-	if err != nil {
-		return 0, err
-	}
-	c := rune(r.wide.Uint16(units))
-	if len(units) == 4 {
-		c = utf16.DecodeRune(c, rune(r.wide.Uint16(units[2:])))
-		if c == utf8.RuneError {
-			return 0, r.refuse("it is UTF-16 with a damaged character")
-		}
-	}
-	_, err = r.in.Discard(len(units))
-	return c, err
-}
-
-// endsNarrowLine notes bytes, and reports whether they end a line that has one byte for each character. PowerShell
-// writes little-endian UTF-16, and cmd appends such lines. As UTF-16, they would be a mix of scripts that no text has.
-func (r *textReader) endsNarrowLine(units []byte) bool {
-	if r.wide == binary.LittleEndian && string(units) == "\r\n" { // Unicode has no U+0A0D
-		return true
-	}
-	for _, b := range units {
-		copy(r.recent[:], r.recent[1:])
-		r.recent[4] = b
-		followsText := min(r.recent[0], r.recent[1], r.recent[2]) >= ' '
-		if followsText && string(r.recent[3:]) == "\r\n" {
-			return r.wide == binary.LittleEndian
-		}
-	}
-	return false
 }
