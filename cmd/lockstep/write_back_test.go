@@ -168,10 +168,9 @@ func TestWriteBackKeepsWhatWasCommittedLater(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	warnings := 0
-	o := writeback.Options{Source: "old", Target: "live", Tables: []string{"users"}, OverwriteUntil: mistake, DryRun: true, Warn: func(string) { warnings++ }}
-	if reports, err := writeback.Run(t.Context(), earlierNodes{r.cl}, o); err != nil || warnings != 1 || reports[0].Counts[writeback.Overwritten] != 2 {
-		t.Errorf("with earlier nodes: got %v, %v and %d warnings", reports, err, warnings)
+	o := writeback.Options{Source: "old", Target: "live", Tables: []string{"users"}, OverwriteUntil: mistake, DryRun: true}
+	if reports, err := writeback.Run(t.Context(), earlierNodes{r.cl}, o); !strings.Contains(fmt.Sprint(err), "upgrade the nodes first") {
+		t.Errorf("with earlier nodes: got %v, %v", reports, err)
 	}
 
 	const args = "old --to live --tables users --overwrite-until "

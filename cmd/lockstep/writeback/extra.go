@@ -145,30 +145,30 @@ func (j *tableJob) moved(ctx context.Context, writes []write) ([]bool, error) {
 	return moved, err
 }
 
-// withoutMoved keeps a restore of one tenant from taking back rows that belong to another by now. Other
-// runs overwrite such rows with a warning, because a wrong update may be just what Where notices.
+// withoutMoved keeps a restore of one tenant from taking back rows that belong to another by now. A wrong
+// update may be just what Where notices, so OverwriteMoved allows it.
 func (j *tableJob) withoutMoved(ctx context.Context, writes []write) (rest []write, err error) {
+	if j.OverwriteMoved {
+		return writes, nil
+	}
 	moved, err := j.moved(ctx, writes)
 	_, isRefusal := errors.AsType[*client.Problem](err)
 	if isRefusal && !j.bounded {
-		j.warnOnce("rows of " + j.table.name + " are overwritten although --where fails on them in " + j.Target)
-		return writes, nil
+		return nil, fmt.Errorf("--where in %s: %w; --overwrite-moved overwrites the rows without asking it there", j.Target, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--where in %s: %w", j.Target, err)
 	}
 	why := "it has moved out of the selection: --where doesn't select it in " + j.Target
 	for i, w := range writes {
-		if moved[i] && j.bounded {
+		switch {
+		case !moved[i]:
+			rest = append(rest, w)
+		case j.bounded:
 			j.record(w.Values, Kept, why)
-			continue
+		default:
+			j.record(w.Values, Refused, why+"; if it isn't another tenant's by now, add --overwrite-moved")
 		}
-		if moved[i] {
-			w.detail += "; " + why
-			j.warnOnce("rows of " + j.table.name + " are overwritten although --where doesn't select them in " + j.Target +
-				"; they may be another tenant's by now")
-		}
-		rest = append(rest, w)
 	}
 	return rest, nil
 }

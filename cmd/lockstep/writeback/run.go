@@ -32,6 +32,8 @@ type Options struct {
 	Tables         []string // in this order; empty: all
 	Where          string   // an expression over row that selects rows of the source; empty: all
 	OverwriteUntil uint64   // rows that differ are overwritten if they were committed at this revision or before
+	// OverwriteMoved also overwrites the rows that Where selects only in the source.
+	OverwriteMoved bool
 	// DeleteExtra deletes the target's rows that Where selects and the source lacks. It needs a Where. If
 	// OverwriteUntil is given, rows that were committed after it are kept.
 	DeleteExtra bool
@@ -319,9 +321,10 @@ func (j *tableJob) commits(ctx context.Context, rows []row) ([]uint64, error) {
 	}
 	found, err := j.find(ctx, j.Target, rows, "", client.QueryOptions{CommitRevisions: true})
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == "malformed" && strings.Contains(p.Detail, "commit_revisions") {
-		if j.old = true; j.OverwriteUntil > 0 {
-			j.Warn("a node runs an earlier version, so --overwrite-until counts a transaction across groups from its prepare, and may undo half of one; upgrade the nodes to prevent that")
+		if j.OverwriteUntil > 0 {
+			return nil, errors.New("a node runs an earlier version, so --overwrite-until might undo half of a transaction across groups; upgrade the nodes first")
 		}
+		j.old = true
 		return revisions, nil
 	}
 	for i := 0; err == nil && i < len(found); i++ {

@@ -75,8 +75,8 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 	if other := slices.Concat(d.Old, d.New); len(other) > 0 {
 		return nil, fmt.Errorf("%s; if the other group has old values, apply that conversion to it too; add --same-values if the values are right as they are", strings.Join(other, "; "))
 	}
-	for _, text := range d.Lacking {
-		j.Warn(text)
+	if len(d.Lacking) > 0 {
+		return nil, fmt.Errorf("%s; apply that conversion to %s too, or add --same-values if that is right for them", strings.Join(d.Lacking, "; "), j.Source)
 	}
 	return chosen, nil
 }

@@ -45,8 +45,9 @@ is treated like a row that differs. An overdue call may have been made in GROUP 
 it is skipped without --overdue. --files copies the missing files of a folder, with their
 types and expiry. A file that differs is treated like a row that differs too.
 
-With any of these three flags, a row that --where no longer selects in GROUP is never
-overwritten. Messages are never copied. The command ends with a list of what it leaves out.
+A row that --where no longer selects in GROUP may be another tenant's by now. It is
+overwritten only with --overwrite-moved, and never with any of these three flags.
+Messages are never copied. The command ends with a list of what it leaves out.
 
 A row that refers to a later one is written after it. Missing rows that refer to each other
 are written in one transaction, so they are refused if they exceed its limits.
@@ -95,6 +96,7 @@ A dry run has the exit code that it predicts.`,
 	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only these `TABLES`, in this order (default: all, parents first)")
 	c.Flags().StringVar(&o.Where, "where", "", "only rows of SOURCE for which this `EXPRESSION` over row is true")
 	c.Flags().Uint64Var(&o.OverwriteUntil, "overwrite-until", 0, "overwrite rows that differ, unless they were written after this `REVISION` of GROUP")
+	c.Flags().BoolVar(&o.OverwriteMoved, "overwrite-moved", false, "also overwrite rows that --where selects in SOURCE, but no longer in GROUP")
 	c.Flags().BoolVar(&o.DeleteExtra, "delete-extra", false, "delete what is selected in GROUP and missing in SOURCE")
 	c.Flags().StringVar(&extent.Calls, "calls", "", "also restore the delayed calls for which this `EXPRESSION` is true")
 	c.Flags().BoolVar(&extent.Overdue, "overdue", false, "also restore overdue calls, which are made at once and perhaps a second time")
@@ -124,6 +126,10 @@ func checkExtent(cmd *cobra.Command, o writeback.Options, e writeback.Extent) er
 		return cli.Usagef("--delete-extra needs --where, which limits what is deleted; write --where true to mean all rows")
 	case o.DeleteExtra && o.OverwriteUntil == 0 && cmd.Flags().Changed("overwrite-until"):
 		return cli.Usagef("--overwrite-until 0 leaves nothing for --delete-extra to delete; give a revision of %s, or leave out one of the flags", o.Target)
+	case o.OverwriteMoved && (o.Where == "" || o.OverwriteUntil == 0):
+		return cli.Usagef("--overwrite-moved needs --where and --overwrite-until")
+	case o.OverwriteMoved && (o.DeleteExtra || e.Calls != "" || e.Files != ""):
+		return cli.Usagef("--delete-extra, --calls and --files restore a tenant, and never take another's rows: leave out --overwrite-moved")
 	case e.Overdue && e.Calls == "":
 		return cli.Usagef("--overdue needs --calls, which selects the delayed calls")
 	}
