@@ -20,7 +20,7 @@ func TestSlowExportsWarnOfEveryPause(t *testing.T) {
 	server := addresses(startOneNode(t, "--schema", schemaFile(t, billingSchedules)))
 	flags := []string{"--server", server}
 	configuration := []string{"cluster", "export", "--out", t.TempDir()}
-	rows := []string{"export", "bank", "--all", "--format", "sql"}
+	rows := []string{"export", "bank", "--all", "--format", "sql", "--accept-losses"}
 	if shown := wantOutcome(t, flags, 0, "", configuration...) + wantOutcome(t, flags, 0, "", rows...); strings.Contains(shown, "pause") {
 		t.Error(shown)
 	}

@@ -50,8 +50,9 @@ func TestImportSQLite(t *testing.T) {
 	expect("bank --raw", cli.ExitUsage, "--raw doesn't apply")
 	expect("bank nothing", cli.ExitRefused, "Items, log, notes")
 	expect("bank --print-schema", 0, "accounts:", "procedures:", "items:")
-	expect("bank --dry-run", 0, "items (dry run): 2 inserted", `{"rowid":2,"n":"two"}`)
-	expect("bank", 0, "key: [item_id]", "notes: foreign key", "items: 2 inserted", "log: 3 inserted")
+	expect("bank", cli.ExitRefused, "notes: foreign key", "nothing was imported", "--accept-losses")
+	expect("bank --dry-run --accept-losses", 0, "items (dry run): 2 inserted", `{"rowid":2,"n":"two"}`)
+	expect("bank --accept-losses", 0, "key: [item_id]", "notes: foreign key", "items: 2 inserted", "log: 3 inserted")
 	must(t, "tx", "bank", "open", "id=ann", "owner=Ann", "balance:=1", server)
 	got := must(t, "sql", "bank", "select item_id, sold, at, photo, price from items", "-ojson", server)
 	if want := `[[1,false,null,null,1e+300],["9007199254740993",true,"2026-03-04T05:06:07Z","/w==",0.1]]`; !strings.Contains(got, want) {

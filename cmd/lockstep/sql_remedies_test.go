@@ -24,7 +24,7 @@ func TestSlowAStoppedRunNamesRemediesThatWork(t *testing.T) {
 	}
 
 	const abandon = "lockstep sql bank --write --batches --abandon "
-	wantOutcome(t, admin, 0, abandon, "export", "bank", "--all", "--format", "sql")
+	wantOutcome(t, admin, 0, abandon, "export", "bank", "--all", "--format", "sql", "--accept-losses")
 	wantOutcome(t, admin, 0, abandon, "schema", "check", "bank", schemaFile(t, fmt.Sprintf(document, "")))
 	wantOutcome(t, admin, 2, abandon, "sql", "bank", "--write", "--batches", "--abandon=x", "delete from t")
 	wantOutcome(t, admin, 0, "3 rows changed", run...)

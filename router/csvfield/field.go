@@ -2,13 +2,14 @@ package csvfield
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 )
 
 // Finish turns dst[start:] into a field. With escape, text that looks like a formula gets a ' in front.
 func Finish(dst []byte, start int, escape bool) []byte {
 	quote := needsQuotes(dst[start:])
-	if escape && IsFormula(dst[start:]) {
+	if escape && needsGuard(dst[start:]) {
 		dst = slices.Insert(dst, start, '\'')
 	}
 	if !quote {
@@ -16,6 +17,25 @@ func Finish(dst []byte, start int, escape bool) []byte {
 	}
 	field := bytes.ReplaceAll(dst[start:], []byte(`"`), []byte(`""`)) // always a copy
 	return append(append(append(dst[:start], '"'), field...), '"')
+}
+
+// Guard escapes formulas in one output, and says so once.
+type Guard struct {
+	Raw    bool              // nothing is escaped
+	Notify func(text string) // required, unless Raw is set
+
+	told bool
+}
+
+// Finish is like the function of that name. Only text can be a formula.
+func (g *Guard) Finish(dst []byte, start int, isText bool) []byte {
+	escape := isText && !g.Raw
+	if escape && !g.told && needsGuard(dst[start:]) {
+		g.told = true
+		g.Notify(fmt.Sprintf("text such as %.40q has got a ' in front, so that a spreadsheet doesn't run it as a formula; "+
+			"lockstep import removes that, and for other programs --raw leaves it out", dst[start:]))
+	}
+	return Finish(dst, start, escape)
 }
 
 // isSpecial says which bytes are quoted wherever they are.
@@ -36,7 +56,18 @@ func needsQuotes(text []byte) bool {
 		string(text) == `\.` // ends the data of PostgreSQL's COPY
 }
 
-// IsFormula reports whether Finish escapes the text. It also matches text that looks escaped already,
+// needsGuard reports whether Finish escapes the text. A sign with only digits and spaces, such as a
+// telephone number, can't run anything.
+func needsGuard(text []byte) bool {
+	if !IsFormula(text) {
+		return false
+	}
+	signed := bytes.TrimLeft(text, " ")
+	isNumber := (signed[0] == '+' || signed[0] == '-') && len(bytes.Trim(signed[1:], "0123456789 ")) == 0
+	return !isNumber
+}
+
+// IsFormula reports whether text starts like a formula. It also matches text that looks escaped already,
 // so that an import can undo the escape.
 func IsFormula(text []byte) bool {
 	text = bytes.TrimLeft(text, "'")

@@ -63,10 +63,22 @@ func Open(ctx context.Context, cl *client.Client, group, table string, revision 
 
 // schemaAt needs the whole schema for an export of all tables, or that would silently lack some.
 func (e *Export) schemaAt(ctx context.Context, table string, revision uint64) (*client.Schema, error) {
-	if table == "" {
+	switch {
+	case table != "":
+		return e.client.ReadableSchema(ctx, e.group, "", revision)
+	case revision != 0:
 		return e.client.SchemaAt(ctx, e.group, revision)
 	}
-	return e.client.ReadableSchema(ctx, e.group, "", revision)
+	s, err := e.client.SchemaAsWritten(ctx, e.group, false) // SQL's * follows the order of the columns
+	if err != nil {
+		return nil, err
+	}
+	var parts importer.Parts // it sorts the definitions, as a group has them after an import
+	if err := json.Unmarshal(s.Document, &parts); err != nil {
+		return nil, err
+	}
+	s.Document, err = json.Marshal(parts)
+	return s, err
 }
 
 func (e *Export) readSchema(ctx context.Context, table string) error {

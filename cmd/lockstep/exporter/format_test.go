@@ -42,12 +42,24 @@ func TestSQLValues(t *testing.T) {
 	} {
 		for postgres, want := range map[bool]string{false: c.sqlite, true: c.postgres} {
 			var out strings.Builder
-			if err := writeColumn(SQL(&out, postgres, func(s string) { out.WriteString(s) }), c.kind, c.value); err != nil {
+			if err := writeColumn(SQL(&out, SQLOptions{Postgres: postgres, AcceptLosses: true, Warn: func(s string) { out.WriteString(s) }}), c.kind, c.value); err != nil {
 				out.WriteString(err.Error())
 			}
 			if !strings.Contains(out.String(), want) {
 				t.Errorf("%s: no %s in\n%s", c.value, want, &out)
 			}
+		}
+	}
+}
+
+func TestADumpThatChangesAValueIsRefused(t *testing.T) {
+	for _, c := range []struct {
+		kind, value string
+		postgres    bool
+	}{{"duration", `"0.000000001s"`, true}, {"uint", `"18446744073709551615"`, false}} {
+		err := writeColumn(SQL(io.Discard, SQLOptions{Postgres: c.postgres}), c.kind, c.value)
+		if err == nil || !strings.Contains(err.Error(), "Add --accept-losses") {
+			t.Errorf("%s: got %v", c.value, err)
 		}
 	}
 }

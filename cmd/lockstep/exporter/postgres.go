@@ -21,6 +21,7 @@ var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 // postgres has what a dump must do so that PostgreSQL loads it.
 type postgres struct {
 	warn    func(string)
+	lose    func(string)
 	tables  []string // the names so far
 	rounded []bool   // by column of the present table
 	indexes []postgresIndex
@@ -82,12 +83,12 @@ func (p *postgres) begin(t *Table) (table string, columns []string) {
 	return table, columns
 }
 
-// check warns of what PostgreSQL does to a row.
+// check records what PostgreSQL does to a row.
 func (p *postgres) check(t *Table, cells []cell) {
 	for i, c := range cells {
 		if !p.rounded[i] && columntype.Of(t.columns[i].Type).HasNanoseconds(c.text) {
 			p.rounded[i] = true
-			p.warn(fmt.Sprintf("table %s, %s: PostgreSQL will round %s, and others like it, to microseconds", t.Name, t.place(cells, i), c.text))
+			p.lose(fmt.Sprintf("table %s, %s: PostgreSQL will round %s, and others like it, to microseconds", t.Name, t.place(cells, i), c.text))
 		}
 	}
 	for i := range p.indexes {
@@ -103,7 +104,7 @@ func (p *postgres) check(t *Table, cells []cell) {
 		}
 		if why != "" && !x.mayFail {
 			x.mayFail = true
-			p.warn(fmt.Sprintf("table %s, %s: %s for %s in PostgreSQL; the dump then loads all rows without it, and says so", t.Name, t.place(cells, x.columns[0]), why, x.what))
+			p.lose(fmt.Sprintf("table %s, %s: %s for %s in PostgreSQL; the dump then loads all rows without it, and says so", t.Name, t.place(cells, x.columns[0]), why, x.what))
 		}
 	}
 }

@@ -24,7 +24,7 @@ func TestADumpAvoidsWhatPostgreSQLRefuses(t *testing.T) {
 		"pg_class":   {`"at":"2026-01-01T00:00:00.000000001Z"`, `"at":"2026-01-01T00:00:00.000000002Z"`},
 	}
 	var out, warnings strings.Builder
-	f := SQL(&out, true, func(s string) { warnings.WriteString(s + "\n") })
+	f := SQL(&out, SQLOptions{Postgres: true, AcceptLosses: true, Warn: func(s string) { warnings.WriteString(s + "\n") }})
 	must := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)

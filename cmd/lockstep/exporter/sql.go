@@ -2,6 +2,7 @@ package exporter
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -23,21 +24,61 @@ type sqlFile struct {
 	table    string    // the quoted name of the present table
 	pending  int       // bytes of the open INSERT statement
 	tables   []*Table  // of the whole dump
-	warn     func(string)
+	options  SQLOptions
+	losses   []string // that aren't accepted
+
+	hasLargeUint bool
+}
+
+// SQLOptions say how to write a dump.
+type SQLOptions struct {
+	Postgres bool // otherwise it is for SQLite
+	// AcceptLosses turns the refusal of a dump that lacks a rule, or rounds a value, into a warning.
+	AcceptLosses bool
+	Warn         func(string)
 }
 
 // SQL writes one transaction that creates and fills tables in SQLite or PostgreSQL. It keeps the
 // references among the given tables.
-func SQL(w io.Writer, forPostgres bool, warn func(string), tables ...*Table) Format {
-	f := &sqlFile{textFile: newTextFile(w, "\nerror: the export is incomplete;\nROLLBACK;\n"), tables: tables, warn: warn}
+func SQL(w io.Writer, o SQLOptions, tables ...*Table) Format {
+	f := &sqlFile{textFile: newTextFile(w, "\nerror: the export is incomplete;\nROLLBACK;\n"), tables: tables, options: o}
 	head := "-- For SQLite. For PostgreSQL, export with --dialect postgresql.\n"
-	if forPostgres {
-		f.postgres, head = &postgres{warn: warn, names: map[*Table]postgresNames{}}, "SET client_encoding = 'UTF8';\nSET standard_conforming_strings = on;\n"
+	if o.Postgres {
+		f.postgres, head = &postgres{warn: o.Warn, lose: f.lose, names: map[*Table]postgresNames{}}, "SET client_encoding = 'UTF8';\nSET standard_conforming_strings = on;\n"
 	} else if slices.ContainsFunc(tables, func(t *Table) bool { return len(t.rules.References) > 0 }) {
 		head += "PRAGMA foreign_keys = OFF;\n" // as in SQLite's own dumps: a row may come before its parent
 	}
 	_ = f.write([]byte(head + "BEGIN;\n")) // only buffered
 	return f
+}
+
+// CheckSQL fails before anything is written if a dump of the tables would lack some of their rules.
+func CheckSQL(o SQLOptions, tables ...*Table) error {
+	o.Warn = func(string) {}
+	f := SQL(io.Discard, o, tables...).(*sqlFile)
+	for _, t := range tables {
+		if err := cmp.Or(f.begin(t), f.end(t)); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(f.finish(), f.refusal())
+}
+
+// lose records that the other database would give other results than the group.
+func (f *sqlFile) lose(text string) {
+	if f.options.AcceptLosses {
+		f.options.Warn(text)
+		return
+	}
+	f.losses = append(f.losses, text)
+}
+
+func (f *sqlFile) refusal() error {
+	if len(f.losses) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the dump can't have all that the group has:\n  %s\nAdd --accept-losses to write it anyway; a folder of csv or jsonl keeps all of it",
+		strings.Join(f.losses, "\n  "))
 }
 
 // sqlNames quotes identifiers, which never contain quotes.
@@ -49,7 +90,7 @@ func (f *sqlFile) begin(t *Table) error {
 		table, names = f.postgres.begin(t)
 		b = append(b, preferOwnTables(table)...)
 	}
-	f.warnOfLostRules(t)
+	f.findLostRules(t)
 	var lines []string
 	for i, c := range t.columns {
 		name, kind := c.Name, columntype.Of(c.Type).SQLite
@@ -83,9 +124,16 @@ func (f *sqlFile) row(t *Table, cells []cell) (err error) {
 		if b, err = f.appendValue(comma(b, i), t.columns[i].Type, c); err != nil {
 			return fmt.Errorf("%s: %w", t.place(cells, i), err)
 		}
+		if f.postgres == nil && !f.hasLargeUint && t.columns[i].Type == "uint" && !c.isNull() && !fitsInt(c.text) {
+			f.hasLargeUint = true
+			f.lose(fmt.Sprintf("table %s, %s: SQLite gets %s, and others like it, as text", t.Name, t.place(cells, i), c.text))
+		}
 	}
 	if f.postgres != nil {
 		f.postgres.check(t, cells)
+	}
+	if err := f.refusal(); err != nil {
+		return err
 	}
 	b = append(b, ')')
 	if f.pending += len(b); f.pending >= insertBytes {

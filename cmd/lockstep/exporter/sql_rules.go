@@ -22,29 +22,38 @@ func (f *sqlFile) refineType(t *Table, c column, kind string) string {
 	case f.postgres == nil && slices.Equal(t.key, []string{c.Name}):
 		return "INTEGER" // SQLite numbers a key of exactly this type
 	case f.postgres == nil:
-		f.warn(fmt.Sprintf("table %s, column %s: SQLite numbers only a table's whole key, so the dump has the values without the sequence", t.Name, c.Name))
+		f.lose(fmt.Sprintf("table %s, column %s: SQLite numbers only a table's whole key, so the dump has the values without the sequence", t.Name, c.Name))
 	case c.Optional:
-		f.warn(fmt.Sprintf("table %s, column %s: an identity column can't be null, so the dump has the values without the sequence", t.Name, c.Name))
+		f.lose(fmt.Sprintf("table %s, column %s: an identity column can't be null, so the dump has the values without the sequence", t.Name, c.Name))
 	}
 	return kind
 }
 
-// warnOfLostRules names the rules of a table that decide which rows and values it has, but that SQL can't express.
-func (f *sqlFile) warnOfLostRules(t *Table) {
+// findLostRules names the rules of a table that decide which rows and values it has, but that SQL can't express.
+func (f *sqlFile) findLostRules(t *Table) {
 	for _, name := range slices.Sorted(maps.Keys(t.rules.Partial)) {
 		text := fmt.Sprintf("table %s, index %s: the dump lacks its where, so there it has all rows", t.Name, name)
 		if t.rules.Partial[name].Unique {
 			text += " and is not unique"
 		}
-		f.warn(text)
+		f.lose(text)
+	}
+	for _, check := range t.rules.Checks {
+		f.lose(fmt.Sprintf("table %s: the dump lacks the check %s", t.Name, check.Code))
 	}
 	for _, c := range t.columns {
+		if t.rules.Columns[c.Name].Default != nil {
+			f.lose(fmt.Sprintf("table %s, column %s: the dump lacks its default", t.Name, c.Name))
+		}
+		if f.postgres == nil && columntype.Of(c.Type).Scaled {
+			f.lose(fmt.Sprintf("table %s, column %s: SQLite gets its decimals as text, so it sorts 10 before 9, and rounds sums", t.Name, c.Name))
+		}
 		if t.rules.Columns[c.Name].Computed != "" {
-			f.warn(fmt.Sprintf("table %s, column %s: the dump has its values, but there they aren't computed when a row changes", t.Name, c.Name))
+			f.lose(fmt.Sprintf("table %s, column %s: the dump has its values, but there they aren't computed when a row changes", t.Name, c.Name))
 		}
 	}
 	if t.rules.Expires != "" {
-		f.warn(fmt.Sprintf("table %s, column %s: the dump lacks expires, so there rows stay after this time", t.Name, t.rules.Expires))
+		f.lose(fmt.Sprintf("table %s, column %s: the dump lacks expires, so there rows stay after this time", t.Name, t.rules.Expires))
 	}
 }
 
@@ -63,7 +72,7 @@ func (f *sqlFile) oneOf(t *Table, c column, name string) string {
 			text = string(value.AppendDecimal(nil, d))
 		}
 		if list, err = f.appendValue(comma(list, i), c.Type, cell{raw, []byte(text)}); err != nil {
-			f.warn(fmt.Sprintf("table %s, column %s: the dump lacks one_of: %v", t.Name, c.Name, err))
+			f.lose(fmt.Sprintf("table %s, column %s: the dump lacks one_of: %v", t.Name, c.Name, err))
 			return ""
 		}
 	}
@@ -85,28 +94,28 @@ func (f *sqlFile) names(t *Table, columns ...string) (table, list string) {
 	return sqlNames(known.table), sqlNames(renamed...)
 }
 
-// foreignKeys returns a clause for each reference that the dump can have, and warns of the others.
+// foreignKeys returns a clause for each reference that the dump can have, and records the others as lost.
 func (f *sqlFile) foreignKeys(t *Table) (clauses []string) {
 	for _, name := range slices.Sorted(maps.Keys(t.rules.References)) {
 		r := t.rules.References[name]
-		warn := func(text string) { f.warn(fmt.Sprintf("table %s, reference %s: %s", t.Name, name, text)) }
+		lose := func(text string) { f.lose(fmt.Sprintf("table %s, reference %s: %s", t.Name, name, text)) }
 		at := slices.IndexFunc(f.tables, func(other *Table) bool { return other.Name == r.Table })
 		if at < 0 {
-			warn("it is left out, because the dump lacks " + r.Table + "; --all keeps it")
+			lose("it is left out, because the dump lacks " + r.Table + "; --all keeps it")
 			continue
 		}
 		target, action := f.tables[at], sqlActions[r.OnDelete]
 		sameScale := func(a, b string) bool { return t.rules.Columns[a].Scale == target.rules.Columns[b].Scale }
 		switch optional := t.rules.Optional(r); {
 		case f.postgres != nil && slices.Contains(f.postgres.unkeyed, target):
-			warn("it is left out, because PostgreSQL may refuse the key of " + r.Table)
+			lose("it is left out, because PostgreSQL may refuse the key of " + r.Table)
 			continue
 		case f.postgres == nil && !slices.EqualFunc(r.Columns, target.key, sameScale):
-			warn("it is left out, because SQLite compares decimals as text, and the scales differ")
+			lose("it is left out, because SQLite compares decimals as text, and the scales differ")
 			continue
 		case r.OnDelete != "set_null" || len(optional) == len(r.Columns):
 		case f.postgres == nil:
-			warn("SQLite would set all its columns to null, so it refuses to delete a parent")
+			lose("SQLite would set all its columns to null, so it refuses to delete a parent")
 		default:
 			_, list := f.names(t, optional...)
 			action += " (" + list + ")" // since PostgreSQL 15

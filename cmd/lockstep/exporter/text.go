@@ -58,12 +58,12 @@ func comma(dst []byte, i int) []byte {
 
 type csvFile struct {
 	textFile
-	escape bool
+	guard *csvfield.Guard
 }
 
-// CSV writes one table, exactly as the server does. With raw, formulas are not escaped.
-func CSV(w io.Writer, raw bool) Format {
-	return &csvFile{newTextFile(w, "\"error: the export is incomplete\r\n"), !raw}
+// CSV writes one table, exactly as the server does.
+func CSV(w io.Writer, guard *csvfield.Guard) Format {
+	return &csvFile{newTextFile(w, "\"error: the export is incomplete\r\n"), guard}
 }
 
 func (f *csvFile) begin(t *Table) error {
@@ -78,7 +78,7 @@ func (f *csvFile) row(t *Table, cells []cell) error {
 	b := f.line
 	for i, c := range cells {
 		if b = comma(b, i); !c.isNull() {
-			b = csvfield.Finish(append(b, c.text...), len(b), f.escape && columntype.Of(t.columns[i].Type).Text)
+			b = f.guard.Finish(append(b, c.text...), len(b), columntype.Of(t.columns[i].Type).Text)
 		}
 	}
 	return f.write(append(b, "\r\n"...))

@@ -140,6 +140,9 @@ func (m *Matcher) Match(names []string) ([]Match, error) {
 	filled := map[string]string{}
 	for _, name := range names {
 		match, known := m.match(name)
+		if err := m.checkCurrency(match); err != nil {
+			return nil, err
+		}
 		if other, twice := filled[match.Column]; twice {
 			return nil, fmt.Errorf("both %q and %q match the column %s: rename one, or use --map or --ignore", other, name, match.Column)
 		} else if !known {

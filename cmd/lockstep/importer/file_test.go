@@ -19,7 +19,7 @@ func TestTheFlagsRestoreTheEarlierReading(t *testing.T) {
 		"\"\",\"id\",\"name\"\n,1,NA\n": `[1,"NA"]`,
 	} {
 		o := FileOptions{Matcher: m, Notify: func(string) {}}
-		o.Escapes, o.Null, o.Header = "none", []string{""}, "yes"
+		o.Escapes, o.Quotes, o.Null, o.Header = "none", "double", []string{""}, "yes"
 		f, err := OpenFile(strings.NewReader(input), o)
 		if err != nil {
 			t.Fatal(err)

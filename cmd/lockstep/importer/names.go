@@ -103,8 +103,17 @@ func (m *Matcher) namedOrDerived(title string) string {
 	return ""
 }
 
-// NoteDerived reports the matches that rest on a derived name alone. Such a name drops signs that may
-// matter: "Price (€)" and "Price ($)" both give price.
+// checkCurrency refuses a match that rests on a derived name without the title's currency: "Price (€)" and
+// "Price ($)" both give price.
+func (m *Matcher) checkCurrency(c Match) error {
+	hasCurrency := strings.ContainsFunc(c.Name, func(r rune) bool { return unicode.Is(unicode.Sc, r) })
+	if !hasCurrency || c.Column == "" || m.ruleFor(c.Name) >= 0 {
+		return nil
+	}
+	return fmt.Errorf("%q names a currency, and %s.%s may have another one; if it is the same, add --map %q", c.Name, m.name, c.Column, c.Name+"="+c.Column)
+}
+
+// NoteDerived reports the matches that rest on a derived name alone.
 func (m *Matcher) NoteDerived(matches []Match, notify func(string)) {
 	var pairs []string
 	for _, c := range matches {

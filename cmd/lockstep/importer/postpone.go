@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 	"lockstep/router/outline"
 )
 
@@ -234,8 +236,22 @@ func (p Parts) edit(table string, change func(object) error) error {
 	if err := change(t); err != nil {
 		return err
 	}
-	p["tables"][table], err = json.Marshal(t)
+	changed, err := json.Marshal(t)
+	if err != nil {
+		return err
+	}
+	p["tables"][table], err = inOrderOf(p["tables"][table], changed)
 	return err
+}
+
+// inOrderOf gives a changed part the order of the original, because SQL's * follows that of the columns.
+func inOrderOf(original, changed []byte) ([]byte, error) {
+	was, problems := tree.ParseJSON(original, schema.DocumentLimits())
+	is, more := tree.ParseJSON(changed, schema.DocumentLimits())
+	if problems = append(problems, more...); len(problems) > 0 {
+		return nil, fmt.Errorf("reading the schema: %s", problems[0])
+	}
+	return tree.OutlineOf(was, false).AppendJSON(nil, is), nil
 }
 
 func member(o object, name string) object {

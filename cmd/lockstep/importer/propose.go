@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,7 +28,11 @@ const (
 	maxProposedKey = 256
 	// Amounts of money have between these numbers of digits after the point.
 	minMoneyScale, maxMoneyScale = 2, 4
+	// maxPriceScale applies instead if a column's name says that it has money, such as a price for each unit.
+	maxPriceScale = 8
 )
+
+var moneyName = regexp.MustCompile(`(^|_)(price|amount|cost|fee|balance|total|tax|salary|revenue|preis|betrag|prix|montant|precio)s?(_|$)`)
 
 // Proposal is a table that holds all rows of a file.
 type Proposal struct {
@@ -36,6 +41,8 @@ type Proposal struct {
 	columns []*proposed // in the order of the input
 	ignored []string
 	key     *proposed // nil: the rows are numbered
+
+	withoutDecimals bool
 }
 
 type proposed struct {
@@ -43,6 +50,7 @@ type proposed struct {
 	name   string // in the table; empty if it is left out
 	mapped bool   // by a flag
 	unique bool   // so far
+	plain  bool   // it has numbers without a currency, and is a decimal while they look like amounts
 	scale  int    // the most digits after the point, if it is a double or a decimal
 	whole  int    // the most before it
 }
@@ -135,6 +143,11 @@ func (p *Proposal) Verify(ctx context.Context) error {
 	} else if len(kept) >= schema.MaxColumns {
 		return fmt.Errorf("the input has %d columns, and at most %d fit a new table: leave some out with --ignore", len(kept), schema.MaxColumns-1)
 	}
+	for _, c := range kept {
+		if c.Type == "double" && !p.withoutDecimals { // a sum of doubles such as 0.10 and 0.20 isn't exact
+			c.Type, c.plain = "decimal", true
+		}
+	}
 	for again := true; again; {
 		var err error
 		if again, err = p.convertAll(ctx); err != nil {
@@ -152,10 +165,12 @@ func (p *Proposal) Verify(ctx context.Context) error {
 	return nil
 }
 
-// convertAll reports whether a column changed its type and may be unique as text.
+// convertAll reports whether a column changed its type, so that its values must be read again.
 func (p *Proposal) convertAll(ctx context.Context) (again bool, err error) {
 	o, byName := p.options, map[string]*proposed{}
+	var readAs []string
 	for _, c := range p.columns {
+		readAs = append(readAs, c.Type)
 		if c.unique = c.name != "" && slices.Contains([]string{"int", "uint", "string", "bytes", "timestamp"}, c.Type); c.Name != "" {
 			byName[c.Name] = c
 		}
@@ -190,11 +205,16 @@ func (p *Proposal) convertAll(ctx context.Context) (again bool, err error) {
 				continue
 			}
 			text, err = r.AppendJSON(text[:0], rec, i)
-			if err != nil && c.Type != "string" && rec.Cells[i].Kind != tabular.Broken {
-				c.Type, c.Remark, again = "string", whyText(err, rec.Line), true
-			}
-			if err == nil && columntype.Of(c.Type).Fractional {
+			if err == nil && c.Type == "decimal" {
 				c.measure(bytes.Trim(text, `"-`))
+			}
+			failed := err != nil && rec.Cells[i].Kind != tabular.Broken
+			switch {
+			case c.plain && (failed || !c.looksLikeMoney()):
+				c.Type, c.plain, again = "double", false, true
+			case c.Type != readAs[i]: // the next pass reads it with its new type
+			case failed && c.Type != "string":
+				c.Type, c.Remark, again = "string", whyText(err, rec.Line), true
 			}
 			if c.unique = c.unique && err == nil && canBeKey(text); c.unique {
 				seen.add(i, columntype.Of(c.Type).Canonical(text), rec.Line)
@@ -218,13 +238,20 @@ func (p *Proposal) dropRepeated(ctx context.Context, seen *repeats) error {
 func (c *proposed) measure(number []byte) {
 	whole, _, _ := bytes.Cut(number, []byte("."))
 	c.whole, c.scale = max(c.whole, len(whole)), max(c.scale, scaleOf(number), minMoneyScale)
-	if c.Type == "decimal" && c.whole+c.scale > value.MaxScale {
+	if !c.plain && c.whole+c.scale > value.MaxScale {
 		c.Type, c.Remark = "string", "text, because no type of number keeps all digits"
 	}
 }
 
+// looksLikeMoney reports whether the numbers so far have few enough digits. Others are measurements.
+func (c *proposed) looksLikeMoney() bool {
+	fewDigits := c.scale <= maxMoneyScale || c.scale <= maxPriceScale && moneyName.MatchString(c.name)
+	return fewDigits && c.whole+c.scale <= value.MaxScale
+}
+
 // WithoutDecimals keeps amounts as text, for a group whose language lacks the type. Call it before Verify.
 func (p *Proposal) WithoutDecimals() {
+	p.withoutDecimals = true
 	for _, c := range p.columns {
 		if c.Type == "decimal" {
 			c.Type, c.Remark = "string", fmt.Sprintf("%s; text, because decimal needs language %d", c.Remark, lang.ApplicationsVersion)
@@ -235,18 +262,10 @@ func (p *Proposal) WithoutDecimals() {
 // scaleOf counts the digits after the point. A number with an exponent is no amount.
 func scaleOf(number []byte) int {
 	if bytes.ContainsAny(number, "eE") {
-		return maxMoneyScale + 1
+		return maxPriceScale + 1
 	}
 	_, fraction, _ := bytes.Cut(number, []byte("."))
 	return len(fraction)
-}
-
-// remark explains the type. Plain numbers may be measurements, so decimal is only a hint.
-func (c *proposed) remark() string {
-	if c.Type != "double" || c.scale > maxMoneyScale {
-		return c.Remark
-	}
-	return strings.TrimPrefix(fmt.Sprintf("%s; for money, use type: decimal, scale: %d", c.Remark, max(c.scale, minMoneyScale)), "; ")
 }
 
 func canBeKey(json []byte) bool {
@@ -258,6 +277,20 @@ func whyText(err error, line int64) string {
 		return fmt.Sprintf("text, because %.40q has two readings; choose with %s or %s", a.Value, a.Flags[0], a.Flags[1])
 	}
 	return fmt.Sprintf("text, because of line %d: %s", line, strings.Join(strings.Fields(err.Error()), " "))
+}
+
+// CheckNames fails if a column of an existing table matches only without its title's currency.
+func (p *Proposal) CheckNames(document []byte) error {
+	m, err := NewMatcher(document, p.options.Table, nil, nil)
+	if err != nil {
+		return err
+	}
+	for _, c := range p.columns {
+		if _, has := m.table.Columns[c.name]; has && !c.mapped {
+			err = cmp.Or(err, m.checkCurrency(Match{Name: c.Name, Column: c.name}))
+		}
+	}
+	return err
 }
 
 // Numbered reports whether the verified proposal has no unique column.
@@ -313,7 +346,7 @@ func (p *Proposal) Schema() []byte {
 			kind += fmt.Sprint(", scale: ", c.scale)
 		}
 		if c.name != "" {
-			fmt.Fprintf(&columns, "      %s: {type: %s%s}%s\n", c.name, kind, optional, Comment(c.Title, c.name, c.remark()))
+			fmt.Fprintf(&columns, "      %s: {type: %s%s}%s\n", c.name, kind, optional, Comment(c.Title, c.name, c.Remark))
 		}
 	}
 	var why string
@@ -334,7 +367,7 @@ func Comment(source, name, remark string) string {
 	return " # " + remark
 }
 
-// Extend adds a proposal in YAML to a schema in JSON. It keeps everything that the schema has.
+// Extend adds a proposal in YAML to a schema in JSON. It keeps everything that the schema has, and the order of the columns.
 func Extend(current, proposed []byte) ([]byte, error) {
 	proposal, problems := schema.Parse(proposed)
 	if len(problems) > 0 {
@@ -344,7 +377,7 @@ func Extend(current, proposed []byte) ([]byte, error) {
 	if err := json.Unmarshal(current, &doc); err != nil {
 		return nil, fmt.Errorf("reading the group's schema: %w", err)
 	}
-	if err := json.Unmarshal(proposal.Canonical(), &added); err != nil {
+	if err := json.Unmarshal(proposal.AsWritten(), &added); err != nil {
 		return nil, err
 	}
 	for section, parts := range added {

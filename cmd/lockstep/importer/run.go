@@ -90,7 +90,7 @@ type note struct {
 }
 
 const earlierReading = "An earlier release began it, and may have read the input differently. For CSV and TSV, " +
-	"--escapes none --null '' --header yes restore its reading. If the rows still differ, resume with that release, " +
+	"--escapes none --quotes double --null '' --header yes restore its reading. If the rows still differ, resume with that release, " +
 	"or start a new import with --upsert if the rows have keys"
 
 type job struct {

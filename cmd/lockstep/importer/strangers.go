@@ -26,21 +26,14 @@ type strangers struct {
 // If only is not empty, the input's other tables aren't imported.
 func FindStranger(document []byte, input, group Rows, replace bool, only string) (string, error) {
 	if only == "" || !replace {
-		return findStranger(document, input, group, group, replace, only)
+		return findStranger(document, input, group, replace, only)
 	}
 	// The table's rows win against their own strangers, but not against those of their parents.
-	if found, err := findStranger(document, input.of(func(t string) bool { return t == only }), group, group, true, ""); found != "" || err != nil {
+	if found, err := findStranger(document, input.of(func(t string) bool { return t == only }), group, true, ""); found != "" || err != nil {
 		return found, err
 	}
 	others := group.of(func(t string) bool { return t != only })
-	return findStranger(document, input, others, others, false, only)
-}
-
-// HasChildOfStranger reports whether the input has a new row whose parent differs from one of the suspects,
-// which are some of the group's rows.
-func HasChildOfStranger(document []byte, input, group, suspects Rows) (bool, error) {
-	found, err := findStranger(document, input, group, suspects, false, "")
-	return found != "" && err == nil, err
+	return findStranger(document, input, others, false, only)
 }
 
 // of leaves out the other tables.
@@ -53,7 +46,7 @@ func (r Rows) of(chosen func(table string) bool) Rows {
 	}
 }
 
-func findStranger(document []byte, input, group, suspects Rows, replace bool, only string) (string, error) {
+func findStranger(document []byte, input, group Rows, replace bool, only string) (string, error) {
 	doc, err := outline.Read(document)
 	if err != nil {
 		return "", err
@@ -62,7 +55,7 @@ func findStranger(document []byte, input, group, suspects Rows, replace bool, on
 	order, _ := doc.Order(slices.Sorted(maps.Keys(doc.Tables)))
 	for _, table := range order {
 		if doc.IsTarget(table) && doc.Tables[table].Numbered() {
-			if err := s.compare(table, input, suspects); err != nil {
+			if err := s.compare(table, input, group); err != nil {
 				return "", err
 			}
 		}

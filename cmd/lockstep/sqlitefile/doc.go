@@ -5,6 +5,6 @@
 // that accept every row. [Link] adds the foreign keys that all rows satisfy. [Schema] formats the proposal.
 // [Table.Rows] streams the rows as the API's JSON.
 //
-// The package never changes or creates the database, and never rounds or repairs a value. Whatever
-// the proposal can't express is listed in Omitted.
+// The package never changes or creates the database, and never rounds or repairs a value. A rule is
+// translated exactly (condition.go, defaults.go), or else listed in Omitted.
 package sqlitefile

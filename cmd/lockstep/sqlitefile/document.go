@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"lockstep/cmd/lockstep/importer"
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
 )
 
 // Schema returns the proposal for inspected tables as YAML. Comments explain names and types.
@@ -26,6 +29,7 @@ func Schema(tables []*Table) []byte {
 				b.WriteString(", default: " + quoteYAML(c.celDefault))
 			}
 			t.writeRules(b, c)
+			t.writeLook(b, c)
 			fmt.Fprintf(b, "}%s\n", importer.Comment(c.Source, c.Name, c.remark))
 		}
 		heading := "    references:\n"
@@ -43,7 +47,17 @@ func Schema(tables []*Table) []byte {
 			if x.unique {
 				b.WriteString(", unique: true")
 			}
+			if x.where != "" {
+				b.WriteString(", where: " + quoteYAML(x.where))
+			}
 			b.WriteString("}\n")
+		}
+		if len(t.keptChecks) > 0 {
+			b.WriteString("    checks:\n")
+		}
+		for i, check := range t.keptChecks {
+			message := strconv.Quote(fmt.Sprintf("CHECK %.200s", check.sql))
+			fmt.Fprintf(b, "      - {expr: %s, code: check_%d, message: %s}\n", quoteYAML(check.cel), i+1, quoteYAML(message))
 		}
 	}
 	return b.Bytes()
@@ -60,6 +74,17 @@ func (t *Table) writeRules(b *bytes.Buffer, c *Column) {
 		if r.name == c.Name {
 			b.WriteString(", references: " + r.destination())
 		}
+	}
+}
+
+// writeLook makes SQL's results look as they do in SQLite: with the declared names, and without an added key.
+func (t *Table) writeLook(b *bytes.Buffer, c *Column) {
+	switch {
+	case t.Language < lang.SafetyVersion:
+	case c.Added:
+		b.WriteString(", sql_hidden: true")
+	case c.Source != c.Name && c.Source != "" && len(c.Source) <= schema.MaxSQLNameBytes && utf8.ValidString(c.Source):
+		b.WriteString(", sql_name: " + quoteYAML(c.Source))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"lockstep/engine/lang"
 )
 
 const fuzzedParent = "CREATE TABLE p (id INTEGER PRIMARY KEY, code TEXT UNIQUE); INSERT INTO p VALUES (1, 'a');"
@@ -26,7 +28,9 @@ func FuzzTable(f *testing.F) {
 		_ = writer.Exec("INSERT INTO t (v) VALUES ('" + strings.ReplaceAll(value, "'", "''") + "')") // or the table stays empty
 		db := open(t, path)
 		for _, table := range db.Tables {
-			table.Applications = applications
+			if applications {
+				table.Language = lang.NewestVersion
+			}
 		}
 		describe(t, db)
 	})

@@ -5,15 +5,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sqlc-dev/meyer/ast"
+	"github.com/sqlc-dev/meyer/parser"
+
 	"lockstep/cmd/lockstep/importer"
 	"lockstep/engine/keys"
+	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 )
 
 func (t *Table) propose() error {
 	for _, c := range t.Columns {
 		c.Type, c.remark = c.chooseType()
-		if t.Applications {
+		if t.hasApplications() {
 			c.preferExactType()
 		}
 		if err := t.chooseDefault(c); err != nil {
@@ -29,15 +33,15 @@ func (t *Table) propose() error {
 func (t *Table) chooseKey() {
 	remark := "the table has no primary key"
 	if len(t.key) > 0 {
-		reason := unindexable(t.key, true)
+		names, reason := strings.Join(namesOf(t.key), ", "), unindexable(t.key, true)
 		if i := slices.IndexFunc(t.key, func(c *Column) bool { return c.seen.null }); reason == "" && i >= 0 {
-			reason = t.key[i].Name + " has nulls; it becomes a unique index"
+			t.remark("primary key (%s): %s has nulls; it becomes a unique index", names, t.key[i].Name)
 			t.indexes = slices.Insert(t.indexes, 0, &index{source: "primary_key", columns: t.key, unique: true})
-		}
-		if reason == "" {
+		} else if reason != "" {
+			t.omit("primary key (%s): %s", names, reason)
+		} else {
 			return
 		}
-		t.omit("primary key (%s): %s", strings.Join(namesOf(t.key), ", "), reason)
 		remark = "replaces the primary key"
 	}
 	c := &Column{Source: "rowid", Type: "int", Added: true, expression: t.rowid(), remark: remark}
@@ -60,9 +64,10 @@ func (t *Table) chooseIndexes() {
 			x.source = "by_" + strings.Join(namesOf(x.columns), "_")
 		}
 		reason := unindexable(x.columns, x.unique)
-		if x.partial {
-			reason = "it is partial"
-		} else if len(kept) == schema.MaxIndexes {
+		if x.sql != "" && reason == "" {
+			x.where, reason = t.conditionOf(x)
+		}
+		if len(kept) == schema.MaxIndexes {
 			reason = fmt.Sprintf("a table has at most %d indexes", schema.MaxIndexes)
 		}
 		switch {
@@ -72,11 +77,26 @@ func (t *Table) chooseIndexes() {
 		case x.unique:
 			t.omit("unique index %q: %s", x.source, reason)
 		default:
-			t.omit("index %q: %s", x.source, reason)
+			t.remark("index %q: %s", x.source, reason)
 		}
 	}
 	t.indexes = kept
 	assignNames(kept, "index", func(x *index) (string, *string) { return x.source, &x.name })
+}
+
+// conditionOf returns the where of a partial index, or why it has none.
+func (t *Table) conditionOf(x *index) (where, reason string) {
+	if t.Language < lang.UpkeepVersion {
+		return "", fmt.Sprintf("it is partial, which needs language %d; see lockstep schema upgrade", lang.UpkeepVersion)
+	}
+	statement, _ := parser.ParseStatement(x.sql) // without one, the condition is unknown
+	if create, ok := statement.(*ast.CreateIndexStmt); ok {
+		where = t.translate(create.Where, false)
+	}
+	if where == "" {
+		return "", "it is partial, and its condition has no translation"
+	}
+	return where, ""
 }
 
 // unindexable says why columns can't be a key or an index, or returns "".

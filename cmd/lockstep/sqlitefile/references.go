@@ -100,7 +100,7 @@ func (t *Table) link(k *foreignKey, tables []*Table) (err error) {
 func (t *Table) resolve(k *foreignKey, tables []*Table) (_ *reference, reason string) {
 	at := slices.IndexFunc(tables, func(other *Table) bool { return strings.EqualFold(other.Source, k.table) })
 	switch {
-	case !t.Applications:
+	case !t.hasApplications():
 		return nil, "references need language 7; see lockstep schema upgrade"
 	case at < 0:
 		return nil, "this import doesn't create that table"

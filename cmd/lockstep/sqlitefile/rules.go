@@ -6,20 +6,23 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+	"github.com/sqlc-dev/meyer/parser"
 
 	"lockstep/engine/schema"
 )
 
-// chooseSequence numbers the key that SQLite numbers.
+// chooseSequence numbers the key that SQLite numbers, and one that the proposal has added.
 func (t *Table) chooseSequence() error {
 	c := t.key[0]
-	if !t.keyIsRowid {
+	if !t.keyIsRowid && !c.Added {
 		return nil
 	}
-	if c.sequence = t.Applications && c.celDefault == ""; !c.sequence {
+	if c.sequence = t.hasApplications(); c.sequence {
+		c.celDefault = "" // SQLite ignores the default of such a key
+	} else {
 		t.omit("autoincrement of %s; inserts must set it", c.Name)
 	}
-	if !slices.ContainsFunc(tokens(t.sql), func(k token) bool { return strings.EqualFold(k.text, "autoincrement") }) {
+	if c.Added || !slices.ContainsFunc(tokens(t.sql), func(k token) bool { return strings.EqualFold(k.text, "autoincrement") }) {
 		return nil
 	}
 	return t.db.each("SELECT seq FROM sqlite_sequence WHERE name = "+sqlite3.Quote(t.Source)+
@@ -32,10 +35,13 @@ const listedValue = `(?:'(?:[^']|'')*'|-?\d+(?:\.\d+)?)`
 
 var inList = regexp.MustCompile(`(?i)^\(\s*(\w+\b|"[^"]+"|\x60[^\x60]+\x60|\[[^\]]+\])\s*in\s*\(\s*(` + listedValue + `(?:\s*,\s*` + listedValue + `)*)\s*\)\s*\)$`)
 
-// chooseChecks makes one_of of checks such as (status IN ('open', 'paid')).
+// keptCheck is a check that the proposal has.
+type keptCheck struct{ sql, cel string }
+
+// chooseChecks makes one_of of checks such as (status IN ('open', 'paid')), and translates the others.
 func (t *Table) chooseChecks() (err error) {
 	for _, check := range t.checks {
-		if m := inList.FindStringSubmatch(check); m != nil && t.Applications {
+		if m := inList.FindStringSubmatch(check); m != nil && t.hasApplications() {
 			if c := t.column(strings.Trim(m[1], "\"`[]")); c != nil && c.oneOf == nil {
 				if c.oneOf, err = t.oneOf(c, m[2]); err != nil {
 					return err
@@ -44,9 +50,30 @@ func (t *Table) chooseChecks() (err error) {
 				}
 			}
 		}
-		t.omit("check %s", strings.Join(strings.Fields(check), " "))
+		if err := t.keepCheck(check); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// keepCheck translates a check if all rows pass it. SQLite can be told to ignore checks.
+func (t *Table) keepCheck(sql string) error {
+	check := keptCheck{sql: strings.Join(strings.Fields(sql), " ")}
+	if e, err := parser.ParseExpr(sql); err == nil && len(t.keptChecks) < schema.MaxChecks {
+		check.cel = t.translate(e, true)
+	}
+	if check.cel == "" {
+		t.omit("check %s", check.sql)
+		return nil
+	}
+	return t.db.each("SELECT count(*) FROM "+sqlite3.QuoteIdentifier(t.Source)+" NOT INDEXED WHERE NOT "+sql, func(s *sqlite3.Stmt) {
+		if failing := s.ColumnInt64(0); failing > 0 {
+			t.omit("check %s: it fails for %d of the rows", check.sql, failing)
+		} else {
+			t.keptChecks = append(t.keptChecks, check)
+		}
+	})
 }
 
 // oneOf returns nil unless the list has the default and all values. SQLite may have compared them

@@ -22,7 +22,7 @@ func TestSequencesAndLists(t *testing.T) {
 			e DECIMAL(4,1) CHECK (e IN (7, 7.0, 5.5)));
 		INSERT INTO t(id, c, d) VALUES (1, 'X', 'x'), (9, 'x', 'x'); DELETE FROM t WHERE id = 9`,
 		"id: {type: int, sequence: true}", `one_of: ["it's", 'null']`, "one_of: [-1, 2]", `one_of: ["7.0", "5.5"]`,
-		"check (c IN ('x'))", "check (d IN ('x'))")
+		"\ncheck (c IN ('x'))", `expr: 'row.d == null || row.d == "x"'`)
 }
 
 func TestForeignKeysAreKeptOrListed(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,13 +46,13 @@ func open(t *testing.T, path string) *Database {
 // describe returns the omissions, the rows and the proposal, which must compile.
 func describe(t *testing.T, db *Database) string {
 	t.Helper()
-	out := []byte(strings.Join(db.Omitted, "\n"))
+	out := []byte(strings.Join(slices.Concat(db.Omitted, db.Remarks), "\n"))
 	for _, table := range db.Tables {
 		check(t, table.Inspect())
 	}
 	check(t, Link(db.Tables))
 	for _, table := range db.Tables {
-		out = append(out, "\n"+strings.Join(table.Omitted, "\n")+"\nrows:"...)
+		out = append(out, "\n"+strings.Join(slices.Concat(table.Omitted, table.Remarks), "\n")+"\nrows:"...)
 		rows, err := table.Rows()
 		check(t, err)
 		for err := rows.Next(); !errors.Is(err, io.EOF); err = rows.Next() {
@@ -86,7 +87,9 @@ func expectIn(t *testing.T, applications bool, sql string, wants ...string) {
 	path, _ := create(t, "PRAGMA foreign_keys=off;"+sql)
 	db := open(t, path)
 	for _, table := range db.Tables {
-		table.Applications = applications
+		if applications {
+			table.Language = lang.NewestVersion
+		}
 	}
 	got := describe(t, db)
 	for _, want := range wants {

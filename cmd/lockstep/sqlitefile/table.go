@@ -8,18 +8,21 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/engine/lang"
 )
 
-// Table is a table of the database. Inspect sets the fields after Applications.
+// Table is a table of the database. Inspect sets the fields after Language.
 type Table struct {
 	Source string // its name in SQLite
 	Name   string // the proposed name
-	// Applications allows what language 7 adds: decimals, dates, references, one_of and sequences.
-	Applications bool
+	// Language is the group's version of the language. The proposal uses nothing newer.
+	Language uint32
 
 	Columns []*Column
 	Count   int64    // of rows
-	Omitted []string // what the proposal can't express
+	Omitted []string // the rules that the proposal can't express
+	Remarks []string // what else it lacks, which changes no result
 
 	db           *Database
 	sql          string
@@ -28,6 +31,7 @@ type Table struct {
 	key          []*Column
 	indexes      []*index
 	checks       []string // each with its parentheses
+	keptChecks   []keptCheck
 	references   []*reference
 }
 
@@ -53,12 +57,15 @@ type Column struct {
 	scale      int      // of a decimal
 	oneOf      []string // as YAML
 	sequence   bool
+	collated   bool // its text isn't compared byte by byte
 }
 
 type index struct {
-	source, name    string
-	columns         []*Column // nil stands for an expression
-	unique, partial bool
+	source, name string
+	columns      []*Column // nil stands for an expression
+	unique       bool
+	sql          string // that creates it, if it is partial
+	where        string // its condition in CEL
 }
 
 // Inspect reads the table's definition and all rows, and makes the proposal. Call it once.
@@ -77,6 +84,13 @@ func (t *Table) omit(format string, args ...any) {
 		t.Omitted = append(t.Omitted, text)
 	}
 }
+
+func (t *Table) remark(format string, args ...any) {
+	t.Remarks = append(t.Remarks, fmt.Sprintf(format, args...))
+}
+
+// hasApplications reports whether the language has decimals, dates, references, one_of and sequences.
+func (t *Table) hasApplications() bool { return t.Language >= lang.ApplicationsVersion }
 
 func (t *Table) column(source string) *Column {
 	for _, c := range t.Columns {
@@ -109,16 +123,19 @@ func (t *Table) readColumns() error {
 
 func (t *Table) readIndexes() error {
 	t.keyIsRowid = len(t.key) == 1 // unless it has an index
-	return t.db.each(`SELECT l.name, l."unique", l.partial, l.origin, x.seqno, x.cid, x.coll, x."desc"
+	return t.db.each(`SELECT l.name, l."unique", l.partial, l.origin, x.seqno, x.cid, x.coll, x."desc",
+		(SELECT sql FROM sqlite_schema WHERE type = 'index' AND name = l.name AND l.partial)
 		FROM pragma_index_list(`+sqlite3.Quote(t.Source)+`) l, pragma_index_xinfo(l.name) x
 		WHERE x.key ORDER BY l.name, x.seqno`, func(s *sqlite3.Stmt) {
 		var c *Column
 		if i := s.ColumnInt(5); i >= 0 {
 			c = t.Columns[i]
 			c.unique = c.unique || s.ColumnBool(1)
-			t.omitCollation(c, s.ColumnText(6))
+			if s.ColumnBool(1) { // otherwise only the speed depends on it
+				t.omitCollation(c, s.ColumnText(6))
+			}
 			if s.ColumnBool(7) {
-				t.omit("the descending order of %s in index %q", c.Name, s.ColumnText(0))
+				t.remark("the descending order of %s in index %q", c.Name, s.ColumnText(0))
 			}
 		}
 		if s.ColumnText(3) == "pk" {
@@ -126,7 +143,7 @@ func (t *Table) readIndexes() error {
 			return
 		}
 		if s.ColumnInt(4) == 0 {
-			t.indexes = append(t.indexes, &index{source: s.ColumnText(0), unique: s.ColumnBool(1), partial: s.ColumnBool(2)})
+			t.indexes = append(t.indexes, &index{source: s.ColumnText(0), unique: s.ColumnBool(1), sql: s.ColumnText(8)})
 		}
 		if x := t.indexes[len(t.indexes)-1]; !slices.Contains(x.columns, c) {
 			x.columns = append(x.columns, c)
@@ -151,6 +168,7 @@ func (t *Table) readRules() error {
 			return err
 		}
 		t.omitCollation(c, collation)
+		c.collated = !strings.EqualFold(collation, "BINARY")
 	}
 	t.readClauses()
 	return t.db.each("SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = "+sqlite3.Quote(t.Source)+" COLLATE NOCASE ORDER BY name",

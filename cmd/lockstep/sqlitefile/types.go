@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ncruces/go-sqlite3"
-
 	"lockstep/engine/value"
 )
 
@@ -23,7 +21,7 @@ func (c *Column) preferExactType() {
 	s, declared := &c.seen, scaledDecimal.FindStringSubmatch(c.declared)
 	switch {
 	case s.blob:
-	case c.declared == "DATE" && !s.notDate && !currentTime.MatchString(c.sqlDefault):
+	case c.declared == "DATE" && !s.notDate && !currentTime.MatchString(c.compactDefault()):
 		c.Type, c.remark = "date", ""
 	case declared != nil && !wholeDecimal.MatchString(c.declared):
 		scale, _ := strconv.Atoi(declared[1])
@@ -112,42 +110,6 @@ func (c *Column) chooseType() (typ, remark string) {
 	return typ, remark
 }
 
-var (
-	constant    = regexp.MustCompile(`(?i)^([-+]?[\d.]+(e[-+]?\d+)?|0x[\da-f]{1,16}|x?'([^']|'')*'|true|false)$`)
-	currentDate = regexp.MustCompile(`(?i)^(current_date|date\(\s*('now')?\s*\))$`)
-	currentTime = regexp.MustCompile(`(?i)^(current_timestamp|datetime\(\s*('now')?\s*\))$`)
-)
-
-// chooseDefault translates a default that is a constant or the current time.
-func (t *Table) chooseDefault(c *Column) (err error) {
-	sql := c.sqlDefault
-	if len(sql) >= 2 && sql[0] == '"' { // in a default, SQLite takes this as text
-		sql = sqlite3.Quote(strings.ReplaceAll(sql[1:len(sql)-1], `""`, `"`))
-	}
-	const maxDefaultBytes = 1000 // keeps the expression within the language's limit
-	switch {
-	case sql == "" || strings.EqualFold(sql, "null"):
-		return nil
-	case currentTime.MatchString(sql) && c.Type == "timestamp":
-		c.celDefault = "tx.now"
-	case currentDate.MatchString(sql) && c.Type == "date":
-		c.celDefault = `date(tx.now, "UTC")`
-	case len(sql) <= maxDefaultBytes && constant.MatchString(sql):
-		if c.declaredType() == "string" {
-			sql = "CAST(" + sql + " AS TEXT)"
-		}
-		err = t.db.each("SELECT "+sql, func(s *sqlite3.Stmt) {
-			var v cell
-			v.read(s, 0)
-			c.celDefault = c.literal(&v)
-		})
-	}
-	if c.celDefault == "" {
-		t.omit("default %s of %s", c.sqlDefault, c.Name)
-	}
-	return err
-}
-
 // literal returns an expression for a value of the column, or "" if there is none.
 func (c *Column) literal(v *cell) string {
 	doc, err := c.appendJSON(nil, v, c.Type)
@@ -155,6 +117,8 @@ func (c *Column) literal(v *cell) string {
 	switch {
 	case err != nil:
 		return ""
+	case c.Type == "string":
+		return strconv.Quote(string(v.text())) // a schema takes invisible characters only as escapes
 	case c.Type == "int":
 		return strings.Trim(text, `"`)
 	case c.Type == "double" && !strings.ContainsAny(text, ".e"):

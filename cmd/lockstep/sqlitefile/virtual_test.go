@@ -22,7 +22,7 @@ func TestOnlyAModulesOwnTablesAreLeftOut(t *testing.T) {
 		for _, table := range db.Tables {
 			got = append(got, table.Source)
 		}
-		if strings.Join(got, " ") != want || strings.Contains(want, "f_docsize") == strings.Contains(strings.Join(db.Omitted, "\n"), "f_docsize") {
+		if strings.Join(got, " ") != want || strings.Contains(want, "f_docsize") == strings.Contains(strings.Join(db.Remarks, "\n"), "f_docsize") {
 			t.Errorf("%s: the tables are %v, want %s; left out: %v", using, got, want, db.Omitted)
 		}
 	}

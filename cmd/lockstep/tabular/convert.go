@@ -42,7 +42,7 @@ func (r *Reader) convert(dst []byte, c *column, cell Cell) ([]byte, error) {
 	case !utf8.Valid(cell.Text) && c.kind == "bytes":
 		return nil, errBytes
 	case !utf8.Valid(cell.Text), r.encoding != "utf-8" && bytes.ContainsRune(cell.Text, utf8.RuneError):
-		return nil, fmt.Errorf("the text isn't valid %s; name the file's encoding with --encoding, such as windows-1252", strings.ToUpper(r.encoding))
+		return nil, fmt.Errorf("the text isn't valid %s; %s", strings.ToUpper(r.encoding), encodingAdvice)
 	case c.kind == "json" && cell.Kind == String:
 		return value.AppendJSONString(dst, cell.Text), nil
 	case c.kind == "string" || c.kind == "":

@@ -147,8 +147,12 @@ func (s *csvSource) next(rec *Record) error {
 	for {
 		n, err := s.parse(rec, s.w.data, s.w.atEOF())
 		if err == nil {
+			err = s.checkWhole(rec, endsLine(s.w.data[:n]))
+		}
+		if err == nil {
 			rec.Line = s.w.lines + 1
-			s.noteDoubts(rec, endsLine(s.w.take(n)))
+			s.w.take(n)
+			s.noteDoubts(rec)
 			rec.end = s.w.offset()
 			return nil
 		}

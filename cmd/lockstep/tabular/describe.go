@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
 // Described is a column of an input that has no table yet.
@@ -24,6 +23,7 @@ type Described struct {
 // Describe reads a whole input and proposes types. It ignores Options.Type. Whether a column's dates or
 // decimal marks are ambiguous shows only when it is read with its type.
 func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described, error) {
+	o.describing = true
 	open := func(o Options, known func(name string) bool) (*Reader, error) {
 		o.Type = func(name string) string {
 			if known(name) {
@@ -58,9 +58,6 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 	defer r.release()
 	if err := cmp.Or(r.CheckHeader(), r.checkTitle()); err != nil {
 		return nil, err
-	}
-	if slices.ContainsFunc(r.names, func(name string) bool { return !utf8.ValidString(name) }) {
-		return nil, fmt.Errorf("line %d: the header isn't valid UTF-8; name the file's encoding with --encoding, such as windows-1252", r.headerLine)
 	}
 	if doubt == "" && r.rowRole == mayBeData {
 		doubt = fmt.Sprintf("line %d is taken for the header; if it is a row of data, add --header no", r.headerLine)

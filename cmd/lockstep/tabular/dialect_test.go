@@ -38,8 +38,8 @@ func dialectExamples() []dialectExample {
 			`1:1,"YWJjZA==","a\tb\r\nc\u00001" 4:2,"AP9c",null 5:3,null,"end\r"`, ""},
 		{"MySQL with quotes", enclosed, "1,\"\\\"a,\\\\\"\n2,\\N\n", `1:1,"\"a,\\" 2:2,null`, ""},
 		{"MySQL client", Options{Escapes: "mysql", Null: []string{"NULL"}}, "id\tname\n1\tNULL\n2\t\"a\\tb\n", `2:1,null 3:2,"\"a\tb"`, ""},
-		{"a null with an umlaut", Options{Null: []string{"ungültig"}}, "id,name\n1,ung\xfcltig\n", "2:1,null", "…windows-1252…"},
-		{"a null from a terminal in Latin-1", Options{Null: []string{"ung\xfcltig"}}, "id,name\n1,ung\xfcltig\n", "!--null…can match no cell…", ""},
+		{"a null with an umlaut", Options{Null: []string{"ungültig"}, Encoding: "windows-1252"}, "id,name\n1,ung\xfcltig\n", "2:1,null", ""},
+		{"a null from a terminal in Latin-1", Options{Null: []string{"ung\xfcltig"}, Encoding: "latin1"}, "id,name\n1,ung\xfcltig\n", "!--null…can match no cell…", ""},
 		{"pandas", Options{}, ",id,duration\n7,1,-1 days +23:00:00\n3,2,\n", `2:"7",1,"-3600s" 3:"3",2,null`, "…left out; --map column1=COLUMN…"},
 		{"R write.csv", Options{}, "\"\",\"id\",\"name\"\n\"1\",1e+05,NA\n\"2\",NA,\"NA\"\n", `2:"1",100000,null 3:"2",null,"NA"`, "NA…--null ''…left out…"},
 		{"R write.table", Options{}, "\"name\" \"double\"\n\"1\" \"a \\\"b\\\" c\" 1.234\n\"2\" NA NA\n\"3\" \"C:\\new\" 1\n",
@@ -72,8 +72,8 @@ func dialectExamples() []dialectExample {
 		{"quotes that would merge rows", Options{}, merged, `2:1,"\"open" 3:2,"plain" 4:3,"12\""`, "…--quotes double…"},
 		{"quotes that would break rows", Options{}, "id\tname\n1\t\"Go\" on\n2\t\"b\n", `2:1,"\"Go\" on" 3:2,"\"b"`, "…--quotes double…"},
 		{"quotes by option", Options{Quotes: "double", Separator: "tab"}, merged, `2:1,"open\n2\tplain\n3\t12"`, ""},
-		{"quotes in doubt", Options{}, merged + "4\t\"a\"\n", `2:1,"open\n2\tplain\n3\t12" 5:4,"a"`, "…Line 2: quotes join…--quotes none…Line 5:…--quotes none."},
-		{"a cell with lines and tabs", Options{}, "id\tname\n1\t\"a\nb\tc\"\n", `2:1,"a\nb\tc"`, "…--quotes none."},
+		{"quotes in doubt", Options{}, merged + "4\t\"a\"\n", "!line 2: quotes join…--quotes none…--quotes double…", "…"},
+		{"a cell with lines and tabs", Options{}, "id\tname\n1\t\"a\nb\tc\"\n", "!line 2: quotes join…", "…"},
 		{"cut inside quotes", Options{}, "id\tname\n1\t\"a", "!line 2: a quote…", "…"},
 		{"no quotes", Options{Quotes: "none"}, "id,name\n1,\"a\"\n", `2:1,"\"a\""`, ""},
 
@@ -90,11 +90,13 @@ func dialectExamples() []dialectExample {
 		{"years as names", Options{}, "name,2019,2020\na,1,2\n", `2:"a","1","2"`, ""},
 		{"no header", Options{Header: "no"}, "1;1,5\n2;2,5\n3\n", `1:"1","1,5" 2:"2","2,5" 3:!there are 2 columns…`, `…";".`},
 		{"no header and a quoted separator", Options{Header: "no"}, "1,\"a;b\"\n", `1:"1","a;b"`, ""},
-		{"no header and a zero byte", Options{Header: "no"}, "1,abc\x00\n", `1:"1","abc\u0000"`, ""},
-		{"no header in UTF-16", Options{Header: "no"}, "1\x00,\x00a\x00\n\x00", `1:"1","a"`, "…utf-16le…"},
+		{"no header and a zero byte", Options{Header: "no", Encoding: "utf-8"}, "1,abc\x00\n", `1:"1","abc\u0000"`, ""},
+		{"no header in UTF-16", Options{Header: "no"}, "1\x00,\x00a\x00\n\x00", "!…zero byte…", ""},
+		{"UTF-16 by option", Options{Header: "no", Encoding: "utf-16le"}, "1\x00,\x00a\x00\n\x00", `1:"1","a"`, ""},
 		{"names without --header no", Options{Columns: []string{"id"}}, "1\n", "!--columns…--header no…", ""},
 
-		{"cut pipe", Options{Piped: true}, "id,name\n1,Car", `2:1,"Car"`, "Line 2: the input ends without a line end…"},
+		{"cut pipe", Options{Piped: true}, "id,name\n1,Car", "!line 2: the input ends without a line end…--whole-input", ""},
+		{"pipe without a last line end", Options{Piped: true, WholeInput: true}, "id,name\n1,Car", `2:1,"Car"`, ""},
 		{"whole pipe", Options{Piped: true}, "id,name\n1,Carol\n", `2:1,"Carol"`, ""},
 		{"compressed pipe", Options{Piped: true}, gzipped("id,name\n1,Carol"), `2:1,"Carol"`, ""},
 		{"flags for another format", Options{Null: []string{"NA"}}, `{"name":"NA"}`, `1:"NA"`, "--null has no effect…"},
@@ -141,14 +143,14 @@ func TestRejectedRowsKeepTheirValues(t *testing.T) {
 }
 
 func TestManyNotesHideNoDoubt(t *testing.T) {
-	r, err := Open(strings.NewReader("name\n"+strings.Repeat("a\n", aheadRecords)+"Car"), Options{Piped: true, Type: testType})
+	r, err := Open(strings.NewReader("name\n"+strings.Repeat("a\n", aheadRecords)+" Car"), Options{Type: testType})
 	for i := range 2 * maxNotes {
 		r.note("%d", i)
 	}
 	for err == nil {
 		_, err = r.Next()
 	}
-	expect(t, strings.Join(r.Notes()[maxNotes:], "\n"), "There are too many notes…without a line end…")
+	expect(t, strings.Join(r.Notes()[maxNotes:], "\n"), "There are too many notes…--keep-spaces…")
 }
 
 func TestSQLDumpsAreNoCSV(t *testing.T) {

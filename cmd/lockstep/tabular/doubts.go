@@ -2,6 +2,7 @@ package tabular
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -15,20 +16,14 @@ func (r *Reader) doubt(kind string, line int64, text string) {
 }
 
 // noteDoubts says where another reading of a record would give other values, and names its flag.
-func (s *csvSource) noteDoubts(rec *Record, ended bool) {
+func (s *csvSource) noteDoubts(rec *Record) {
 	r := s.r
-	if !ended && r.options.Piped && !r.compressed {
-		r.doubt("end", rec.Line, "the input ends without a line end. If the pipe broke, this row is incomplete: check it")
-	}
 	isText := func(i int) bool { return i < len(r.columns) && r.columns[i].keepsText() }
 	if i := slices.IndexFunc(s.trimmed, isText); i >= 0 && !slices.Contains(r.doubts, "spaces") {
 		r.doubt("spaces", rec.Line, fmt.Sprintf("spaces around unquoted text are removed, first in column %q; --keep-spaces keeps them", r.names[s.trimmed[i]]))
 	}
 	if s.escapes || len(r.columns) == 0 {
 		return
-	}
-	if r.options.Quotes == "" && s.quotes == doubled && s.separator != ',' && s.separator != ';' && s.linesLookLikeRows(rec.raw) {
-		r.doubt("merged", rec.Line, "quotes join this line and the next into one row, although each has all its cells; if they are separate rows, use --quotes none")
 	}
 	tabs := s.separator == '\t'
 	if !tabs && len(r.columns) > 1 || r.quotedHeader { // a dump of one column has no tabs
@@ -42,6 +37,27 @@ func (s *csvSource) noteDoubts(rec *Record, ended bool) {
 			r.doubt("escapes", rec.Line, `backslashes stay as they are; if \n, \t and \\ are escapes, use --escapes postgres or --escapes mysql`)
 		}
 	}
+}
+
+var (
+	errCutRow     = errors.New("the input ends without a line end, so the pipe may have broken inside this row; if the row is complete, add --whole-input")
+	errJoinedRows = errors.New("quotes join this line and the next, although each has all its cells; use --quotes none for separate rows, or --quotes double for one")
+)
+
+// checkWhole returns an error if a row may be only a part of one, or may be several.
+func (s *csvSource) checkWhole(rec *Record, ended bool) error {
+	r := s.r
+	mayBreakOff := r.options.Piped && !r.options.WholeInput && !r.compressed
+	mayLackQuoting := r.options.Quotes == "" && s.quotes == doubled && !s.escapes && s.separator != ',' && s.separator != ';'
+	switch {
+	case len(r.columns) == 0: // the header
+		return nil
+	case !ended && mayBreakOff:
+		return errCutRow
+	case mayLackQuoting && s.linesLookLikeRows(rec.raw):
+		return errJoinedRows
+	}
+	return nil
 }
 
 // linesLookLikeRows reports whether a record has several lines, each with a cell for every column.

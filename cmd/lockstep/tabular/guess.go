@@ -227,8 +227,8 @@ func (g *guess) choose(r *Reader, quotesMeanText bool) (kind, remark string) {
 		}
 		return "duration", ""
 	case g.dates:
-		if g.shortYears && r.options.DateOrder == "" {
-			return "string", "text, because the years have two digits; --date-order reads dates"
+		if g.shortYears && r.options.FirstYear == 0 {
+			return "string", "text, because the years have two digits; --first-year reads dates"
 		}
 		return "timestamp", ""
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
+	"unicode/utf8"
 )
 
 // headerLines is how far down the header may be.
@@ -56,6 +57,9 @@ func (r *Reader) setHeader(rec *Record) error {
 	}
 	if rec.Err != nil {
 		return fmt.Errorf("line %d: %w. If this line is no header, add --header no", rec.Line, rec.Err)
+	}
+	if !utf8.Valid(rec.raw) {
+		return fmt.Errorf("line %d: the header isn't valid UTF-8; %s", rec.Line, encodingAdvice)
 	}
 	r.header, r.headerLine = append(r.header, rec.raw...), rec.Line
 	for _, c := range rec.Cells {

@@ -7,16 +7,17 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
 )
 
 const (
-	sampleBytes   = 1 << 20 // decide encoding, format and header
+	sampleBytes   = 1 << 20 // decide format and header
 	maxZstdWindow = 256 << 20
 	byteOrderMark = "\ufeff"
 )
@@ -160,83 +161,44 @@ func startsLikeSQL(sample []byte) bool {
 	return sqlStatement.Match(sample[len(sqlComments.Find(sample)):])
 }
 
-// decode makes r.text UTF-8. A byte order mark has priority over the option, so that rejected records
-// can be read with the same options.
+const encodingAdvice = "name the file's encoding with --encoding, such as windows-1252"
+
+// decode makes r.text UTF-8. It never guesses. A byte order mark has priority over the option, so that
+// rejected records can be read with the same options.
 func (r *Reader) decode() error {
-	var asked, name string
-	if r.options.Encoding != "" {
-		e, err := htmlindex.Get(r.options.Encoding)
-		if err != nil {
-			return fmt.Errorf("unknown --encoding %q; examples are utf-8, utf-16le, windows-1252 and shift_jis", r.options.Encoding)
-		}
-		asked, _ = htmlindex.Name(e)
+	name := cmp.Or(r.options.Encoding, "utf-8")
+	e, err := htmlindex.Get(name)
+	if err != nil {
+		return fmt.Errorf("unknown --encoding %q; examples are utf-8, utf-16le, windows-1252 and shift_jis", name)
 	}
-	for mark, marked := range map[string]string{byteOrderMark: "utf-8", "\xff\xfe": "utf-16le", "\xfe\xff": "utf-16be"} {
+	for mark, marked := range map[string]encoding.Encoding{
+		byteOrderMark: unicode.UTF8,
+		"\xff\xfe":    unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		"\xfe\xff":    unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+	} {
 		if r.text.hasPrefix(mark) {
-			name, r.marked = marked, true
+			e, r.marked = marked, true
 		}
 	}
-	if name != "" && name != cmp.Or(asked, "utf-8") {
-		r.note("The encoding is %s, as the byte order mark says.", strings.ToUpper(name))
+	if r.encoding, err = htmlindex.Name(e); err != nil {
+		return err
 	}
-	if name = cmp.Or(name, asked); name == "" {
-		if name = detectEncoding(r.text.peek(sampleBytes), r.options.Header != "no"); name != "utf-8" {
-			r.note("The input isn't UTF-8 and is read as %s. If letters look wrong, use --encoding.", name)
-		}
-	}
-	if r.encoding = name; name != "utf-8" {
+	if r.encoding != "utf-8" {
 		for _, marker := range r.options.Null {
 			if !utf8.ValidString(marker) {
-				return fmt.Errorf("--null %q can match no cell, because the input is converted from %s to UTF-8 first: use UTF-8 in the terminal or the script", marker, name)
+				return fmt.Errorf("--null %q can match no cell, because the input is converted from %s to UTF-8 first: use UTF-8 in the terminal or the script",
+					marker, r.encoding)
 			}
-		}
-		e, err := htmlindex.Get(name)
-		if err != nil {
-			return err
 		}
 		r.text, r.marked = &window{in: e.NewDecoder().Reader(r.text)}, true
 	}
 	for r.text.hasPrefix(byteOrderMark) {
 		r.text.take(len(byteOrderMark))
 	}
+	// UTF-16 would pass for UTF-8 with a zero byte after each letter.
+	first, _ := cutLine(bytes.TrimLeft(r.text.peek(sampleBytes), "\r\n"))
+	if !r.marked && r.options.Encoding == "" && bytes.IndexByte(first, 0) >= 0 {
+		return errors.New("the first line has a zero byte, as UTF-16 without a byte order mark has; name the encoding with --encoding utf-16le, utf-16be or utf-8")
+	}
 	return nil
-}
-
-func detectEncoding(sample []byte, header bool) string {
-	// Only the header counts, because values may contain zero bytes. Without one, it takes many.
-	first, _ := cutLine(bytes.TrimLeft(sample, "\r\n"))
-	if n := bytes.Count(first, []byte{0}); n > 0 && (header || 4*n > len(first)) {
-		var zeros [2]int
-		for i, c := range sample {
-			if c == 0 {
-				zeros[i%2]++
-			}
-		}
-		if zeros[0] > zeros[1] {
-			return "utf-16be"
-		}
-		return "utf-16le"
-	}
-	good, bad := 0, 0
-	closers, open := 0, false // in windows-1252, é, a no-break space and » are valid UTF-8 by chance
-	cut := len(sample) == sampleBytes
-	for len(sample) > 0 && (!cut || utf8.FullRune(sample)) {
-		c, n := utf8.DecodeRune(sample)
-		if n > 1 {
-			good++
-		} else if c == utf8.RuneError {
-			bad++
-		}
-		switch last := sample[n-1]; {
-		case open && n > 1 && (last == 0xbb || last == 0xa0 && bytes.HasPrefix(sample[n:], []byte{0xbb})):
-			closers, open = closers+1, false
-		case n == 1:
-			open = last == 0xab || open && last != 0xbb && last != '\n' && last != '\r'
-		}
-		sample = sample[n:]
-	}
-	if bad > 20*good || good > 0 && good == closers { // other encodings are rarely valid UTF-8 by chance
-		return "windows-1252"
-	}
-	return "utf-8"
 }

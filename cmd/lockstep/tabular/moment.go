@@ -201,7 +201,7 @@ func (m *moment) try(i int, year, month, day field) {
 		return
 	}
 	if year.digits == 2 {
-		year.n, m.shortYear = 1969+(year.n+31)%100, true // as in POSIX
+		year.n, m.shortYear = 2000+year.n, true // until inCentury moves it
 	}
 	m.dates[i] = time.Date(year.n, time.Month(month.n), day.n, 0, 0, 0, 0, time.UTC)
 	if int(m.dates[i].Month()) == month.n {

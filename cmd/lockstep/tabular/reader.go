@@ -52,6 +52,7 @@ type Reader struct {
 	skipped      []Record // the lines above the header, without cells
 	rowRole      rowRole  // of the first row, if no option says what it is
 	doubts       []string // the kinds that have a note
+	totals       totals
 
 	ahead     []Record
 	streaming bool // the look-ahead is over
@@ -86,6 +87,9 @@ func (r *Reader) checkOptions() (err error) {
 		{"--decimal", o.Decimal, "point, comma"},
 		{"--quotes", o.Quotes, "double, backslash, none"},
 		{"--escapes", o.Escapes, "postgres, mysql, none"},
+		{"--totals", o.Totals, "skip, keep"},
+		{"--hidden", o.Hidden, "skip, keep"},
+		{"--merged", o.Merged, "fill, first"},
 	} {
 		if f[1] != "" && !slices.Contains(strings.Split(f[2], ", "), f[1]) {
 			return fmt.Errorf("unknown %s %q; use one of %s", f[0], f[1], f[2])
@@ -99,7 +103,10 @@ func (r *Reader) checkOptions() (err error) {
 	} else if len(o.Columns) > MaxColumns {
 		return errTooWide
 	}
-	if o.Escapes == "mysql" { // raw bytes would mislead the detection
+	if o.FirstYear != 0 && (o.FirstYear < 100 || o.FirstYear > 9900) {
+		return fmt.Errorf("--first-year %d must be a full year, such as 1950", o.FirstYear)
+	}
+	if o.Escapes == "mysql" { // raw bytes may be zero
 		o.Encoding = cmp.Or(o.Encoding, "utf-8")
 	}
 	if o.Separator == "tab" || o.Separator == `\t` || o.Separator == "" && (o.Format == "tsv" || o.hasEscapes()) {
@@ -124,6 +131,9 @@ func (r *Reader) open() error {
 		}
 		r.noteUnused("XLSX", r.options.Header == "short")
 		return r.openXLSX()
+	}
+	if r.options.Hidden != "" || r.options.Merged != "" {
+		r.note("--hidden and --merged have no effect, because the input is no spreadsheet.")
 	}
 	if err := r.decode(); err != nil {
 		return err
@@ -226,7 +236,8 @@ func (rec *Record) clone() Record {
 func (r *Reader) read() bool {
 	for r.err == nil {
 		r.record = Record{Cells: r.record.Cells[:0]}
-		if r.err = r.source.next(&r.record); r.err == nil && !r.isEmpty(&r.record) {
+		r.err = r.source.next(&r.record)
+		if r.err == nil && !r.isEmpty(&r.record) && r.admits(&r.record) {
 			return true
 		}
 	}

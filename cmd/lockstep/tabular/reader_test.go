@@ -99,11 +99,10 @@ func examples() []example {
 		{"zstd", string(z.EncodeAll([]byte(file), nil)), row, ""},
 		{"cut gzip", gzipped(file)[:25], "!…incomplete…", ""},
 		{"BOM", byteOrderMark + file, row, ""},
-		{"UTF-16", inUTF16(byteOrderMark+file, unicode.LittleEndian), row, "…UTF-16LE…"},
-		{"UTF-16 without BOM", inUTF16(file, unicode.BigEndian), row, "…utf-16be…"},
-		{"Windows", "id;name\r\n1;Zo\xeb\r\n", row, `…windows-1252…";".`},
-		{"French quotes", "name\n\xab\xa0\xe9t\xe9\xa0\xbb\n\xab\xa0\xc9T\xc9\xa0\xbb\n", "2:\"«\u00a0été\u00a0»\" 3:\"«\u00a0ÉTÉ\u00a0»\"", "…windows-1252…"},
-		{"the same bytes in UTF-8", "name\n\xab\n頻\n", `2:!…--encoding… 3:"頻"`, ""},
+		{"UTF-16", inUTF16(byteOrderMark+file, unicode.LittleEndian), row, ""},
+		{"UTF-16 without BOM", inUTF16(file, unicode.BigEndian), "!…zero byte…--encoding utf-16le…", ""},
+		{"Windows", "id;name\r\n1;Zo\xeb\r\n", "2:!…--encoding…", `…";".`},
+		{"a header from Windows", "id,Gr\xf6\xdfe\n1,2\n", "!line 1: the header isn't valid UTF-8…--encoding…", ""},
 		{"two encodings", file + "2,\xeb", row + " 3:!…--encoding…", ""},
 		{"CR and tabs", "id\tname\r1\tZoë\r", row, "…tabs."},
 		{"sep", "sep=^\nid^name\n1^a,b", `3:1,"a,b"`, "…line 2…"},
@@ -146,9 +145,9 @@ func TestFiles(t *testing.T) {
 
 func TestRecordsAreWrittenInTheirDialect(t *testing.T) {
 	for input, want := range map[string]string{
-		"Title\r\nid;name\r\nx;\"\xeb\"\r\n1": "\ufeffid;name\r\nx;\"ë\"\r\n1\r\n",
-		"sep=^\nid^name\n1^a":                 "sep=^\nid^name\n1^a\n",
-		"[{\n \"id\": 1\n}]":                  "{ \"id\": 1 }\n",
+		"Title\r\nid;name\r\nx;\"ë\"\r\n1": "id;name\r\nx;\"ë\"\r\n1\r\n",
+		"sep=^\nid^name\n1^a":              "sep=^\nid^name\n1^a\n",
+		"[{\n \"id\": 1\n}]":               "{ \"id\": 1 }\n",
 	} {
 		expect(t, readAll(t, strings.NewReader(input), Options{}).written, want)
 	}

@@ -11,17 +11,18 @@ const (
 	MaxColumns     = 16384
 )
 
-// Options say how to read the input. An empty field means: detect it. Messages name the flags in the
+// Options say how to read the input. An empty field means: detect it, or refuse what is in doubt. Messages name the flags in the
 // comments. Open checks all values.
 type Options struct {
 	Name      string // of the file; its extension is a hint
 	Format    string // --format csv|tsv|jsonl|json|xlsx
-	Encoding  string // --encoding utf-8|utf-16le|utf-16be|windows-1252|...
+	Encoding  string // --encoding utf-8|utf-16le|utf-16be|windows-1252|...; by default UTF-8, or what a byte order mark says
 	Separator string // --separator: one character, or tab
 	Sheet     string // --sheet: a name or a number; in JSON, the member that holds the rows
 	DateOrder string // --date-order dmy|mdy|ymd
 	Decimal   string // --decimal point|comma
 	TimeZone  string // --time-zone, for times without an offset: Europe/Berlin, Local or +02:00
+	FirstYear int    // --first-year: years with two digits are in the hundred years from this one
 	Raw       bool   // --raw: keep the ' that export puts before a formula
 	Table     string // the name of the table; a sheet with this name is preferred
 
@@ -32,6 +33,13 @@ type Options struct {
 	Null       []string // --null: unquoted cells that are null
 	KeepSpaces bool     // --keep-spaces: around unquoted cells
 	Piped      bool     // the input can break off without an error
+	WholeInput bool     // --whole-input: it hasn't, although its last line has no end
+
+	Totals string // --totals skip|keep: rows that sum up others
+	Hidden string // --hidden skip|keep: a sheet's hidden rows
+	Merged string // --merged fill|first: which of a sheet's merged cells get their value
+
+	describing bool // the types are placeholders, so numbers must stay numbers
 
 	// Type returns the type of the table's column for a name in the file: bool, int, uint, double,
 	// decimal, string, bytes, date, timestamp, duration or json. It returns "" for an unknown name. It is also called
@@ -71,6 +79,8 @@ type Record struct {
 
 	garbled bool // Cells lack a part of raw
 	nulled  bool // a marker made a cell null, so the record is no blank line
+	hidden  bool // the sheet doesn't show it
+	sumsUp  bool // a formula in it is the total of its column
 }
 
 // onlyMarkers reports whether a record would look like a blank line without its markers for null.

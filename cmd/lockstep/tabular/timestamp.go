@@ -47,9 +47,23 @@ func (r *Reader) chooseDay(c *column, text []byte) (day time.Time, m moment, err
 	}
 	r.announce(c, i)
 	if m.shortYear {
-		r.remark(c, "years with two digits are read as 1969 to 2068")
+		day, err = r.inCentury(m.dates[i])
+		return day, m, err
 	}
 	return m.dates[i], m, nil
+}
+
+// inCentury moves a day whose year had two digits into the hundred years that the options name.
+func (r *Reader) inCentury(day time.Time) (time.Time, error) {
+	first, digits := r.options.FirstYear, day.Year()%100
+	if first == 0 {
+		return day, fmt.Errorf("the year may be 19%02d or 20%02[1]d; add --first-year with the earliest year that the input can have, such as 1950", digits)
+	}
+	moved := time.Date(first+(digits+100-first%100)%100, day.Month(), day.Day(), 0, 0, 0, 0, time.UTC)
+	if moved.Month() != day.Month() {
+		return day, errNoDay
+	}
+	return moved, nil
 }
 
 // appendDate accepts midnight, which programs add to dates. It takes the day as it is written.

@@ -49,8 +49,9 @@ func (s sheet) standsFor(table string) bool {
 // part streams one XML file of a workbook. Its reader renews limit for each record.
 type part struct {
 	*xml.Decoder
-	limit io.LimitedReader
-	size  float64
+	limit   io.LimitedReader
+	size    float64
+	formula []byte // of the last cell
 }
 
 // openArchive needs random access, because a ZIP archive's directory is at its end.
@@ -112,6 +113,7 @@ func (p *part) seek(name string) (xml.StartElement, error) {
 // and a value; inline says that the string counts.
 func (p *part) content(dst []byte, inline bool) (_ []byte, formula bool, err error) {
 	preferred, start, in, found := "v", len(dst), "", false
+	p.formula = p.formula[:0]
 	if inline {
 		preferred = "t"
 	}
@@ -127,6 +129,9 @@ func (p *part) content(dst []byte, inline bool) (_ []byte, formula bool, err err
 		case xml.EndElement:
 			depth, in = depth-1, ""
 		case xml.CharData:
+			if in == "f" {
+				p.formula = append(p.formula, t...)
+			}
 			if in == preferred && !found {
 				dst, found = dst[:start], true
 			}

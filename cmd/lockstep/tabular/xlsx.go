@@ -20,13 +20,16 @@ type xlsxSource struct {
 	part           *part
 	row            int64
 	place          int // of the last cell in the row
+	filled         int // cells of the row that have a value in the file
 	texts, raw     []byte
+	merged         map[int][]merged // by sheet
+	merges         merges
 	done, scale    float64 // bytes of XML in earlier sheets, and bytes of the file for each byte of XML
 }
 
 func (r *Reader) openXLSX() error {
 	archive, size, err := r.openArchive()
-	s := &xlsxSource{r: r, book: workbook{archive: archive}}
+	s := &xlsxSource{r: r, book: workbook{archive: archive}, merged: map[int][]merged{}}
 	if err == nil {
 		err = s.book.load()
 	}
@@ -74,6 +77,13 @@ func (s *xlsxSource) countColumns() error {
 
 func (s *xlsxSource) start(sheet int) (err error) {
 	s.current, s.row = sheet, 0
+	if _, known := s.merged[sheet]; !known {
+		s.merged[sheet], err = s.book.readMerged(s.book.sheets[sheet].path)
+		if err != nil {
+			return fmt.Errorf("sheet %q: %w", s.book.sheets[sheet].Name, err)
+		}
+	}
+	s.merges = merges{waiting: s.merged[sheet]}
 	s.part, err = s.book.open(s.book.sheets[sheet].path)
 	return err
 }
@@ -117,6 +127,7 @@ func (s *xlsxSource) readHeader() error {
 	if err != nil {
 		return s.locate(err)
 	}
+	rec.Err = nil // merged cells are fine in a header
 	return s.r.setHeader(&rec)
 }
 
@@ -177,39 +188,42 @@ func (s *xlsxSource) readRow(rec *Record) error {
 	}
 	number, _ := strconv.ParseInt(attribute(row, "r"), 10, 32) // optional
 	s.row = max(s.row+1, number)
-	if hidden := attribute(row, "hidden"); hidden == "1" || hidden == "true" {
-		s.r.note("The sheet has hidden rows. They are read too.")
-	}
-	rec.Line, rec.Cells, s.texts, s.place = s.row, rec.Cells[:0], s.texts[:0], 0
+	*rec = Record{Line: s.row, Cells: rec.Cells[:0], hidden: isOneOf([]byte(attribute(row, "hidden")), "1", "true")}
+	s.texts, s.place, s.filled = s.texts[:0], 0, 0
 	for err == nil {
 		var t xml.Token
 		switch t, err = s.part.Token(); t := t.(type) {
 		case xml.StartElement:
 			err = s.readCell(rec, t)
 		case xml.EndElement:
-			size := 0 // with shared strings, it can exceed that of the XML
-			for _, c := range rec.Cells {
-				size += len(c.Text)
-			}
-			if size > MaxRecordBytes {
-				return errRowTooLong
-			}
-			s.raw = s.r.appendCSV(s.raw[:0], rec.Cells)
-			rec.raw, rec.end = s.raw, int64((s.done+float64(s.part.InputOffset()))*s.scale)
-			return nil
+			return s.endRow(rec)
 		}
 	}
 	return err
+}
+
+func (s *xlsxSource) endRow(rec *Record) error {
+	if err := s.merges.advance(rec); err != nil {
+		return err
+	}
+	s.fillMerged(rec)
+	size := 0 // with shared strings, it can exceed that of the XML
+	for _, c := range rec.Cells {
+		size += len(c.Text)
+	}
+	if size > MaxRecordBytes {
+		return errRowTooLong
+	}
+	s.raw = s.r.appendCSV(s.raw[:0], rec.Cells)
+	rec.raw, rec.end = s.raw, int64((s.done+float64(s.part.InputOffset()))*s.scale)
+	return nil
 }
 
 func (s *xlsxSource) readCell(rec *Record, e xml.StartElement) error {
 	if e.Name.Local != "c" {
 		return s.part.Skip()
 	}
-	place := 0 // from 1
-	for _, letter := range strings.TrimRight(attribute(e, "r"), "0123456789") {
-		place = min(26*place+int(letter&31), MaxColumns+1)
-	}
+	place := columnPlace(strings.TrimRight(attribute(e, "r"), "0123456789"))
 	if place == 0 {
 		place = s.place + 1
 	}
@@ -220,13 +234,13 @@ func (s *xlsxSource) readCell(rec *Record, e xml.StartElement) error {
 	if err != nil {
 		return err
 	}
-	cell, err := s.book.cell(texts[len(s.texts):], attribute(e, "t"), attribute(e, "s"), formula)
-	if s.texts = texts; err != nil || cell.Kind == Null {
+	rec.sumsUp = rec.sumsUp || formula && totalsItsColumn(s.part.formula, place)
+	cell, err := s.cell(rec, texts[len(s.texts):], attribute(e, "t"), attribute(e, "s"), formula)
+	s.texts = texts
+	if err != nil || cell.Kind == Null {
 		return err
 	}
-	for len(rec.Cells) < place {
-		rec.Cells = append(rec.Cells, Cell{Kind: Null})
-	}
-	rec.Cells[place-1] = cell
+	*rec.cellAt(place) = cell
+	s.filled++
 	return nil
 }

@@ -4,45 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 
 	"lockstep/engine/value"
 )
-
-// numberFormat says what a spreadsheet's number means. Dates and times are numbers of days.
-type numberFormat struct {
-	date, clock, elapsed bool
-	width                int // with leading zeros, as for postal codes
-}
-
-var (
-	formatDecoration = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]|general`)
-	formatElapsed    = regexp.MustCompile(`\[(h+|m+|s+)\]`)
-)
-
-// parseFormat interprets a format's code, or else its built-in id (ECMA-376, part 1, 18.8.30).
-func parseFormat(id int, code string) (f numberFormat) {
-	if code == "" {
-		f.clock = id >= 18 && id <= 21 || id == 32 || id == 33 || id >= 45 && id <= 47
-		f.date = !f.clock && (id >= 14 && id <= 22 || id >= 27 && id <= 36 || id >= 50 && id <= 58)
-		f.elapsed = id == 46
-		return f
-	}
-	code = strings.ToLower(code)
-	if strings.Trim(code, "0") == "" {
-		return numberFormat{width: min(len(code), 32)}
-	}
-	f.elapsed = formatElapsed.MatchString(code)
-	code = formatDecoration.ReplaceAllString(code, "")
-	f.clock = f.elapsed || strings.ContainsAny(code, "hs")
-	f.date = strings.ContainsAny(code, "dy") || !f.clock && strings.Contains(code, "m")
-	return f
-}
 
 func (b *workbook) loadFormats(name string) error {
 	if name == "" {
@@ -68,7 +36,8 @@ func (b *workbook) loadFormats(name string) error {
 }
 
 // cell interprets a value with the attributes t and s of its element.
-func (b *workbook) cell(text []byte, kind, style string, formula bool) (Cell, error) {
+func (s *xlsxSource) cell(rec *Record, text []byte, kind, style string, formula bool) (Cell, error) {
+	b := &s.book
 	switch {
 	case kind == "inlineStr", kind == "str" && len(text) > 0:
 		return Cell{text, Quoted}, nil
@@ -93,7 +62,54 @@ func (b *workbook) cell(text []byte, kind, style string, formula bool) (Cell, er
 	if i, _ := strconv.Atoi("0" + style); i < len(b.formats) {
 		format = b.formats[i]
 	}
-	return b.number(text, format), nil
+	cell := b.number(text, format)
+	if cell.Kind == Literal && format.sections != nil {
+		cell = s.formatted(rec, cell, &format)
+	}
+	return cell, nil
+}
+
+// formatted returns a number as its column needs it. Text gets what the sheet shows, and a column of
+// numbers gets all digits. A code is text unless its column has another type.
+func (s *xlsxSource) formatted(rec *Record, cell Cell, format *numberFormat) Cell {
+	n, _ := strconv.ParseFloat(string(cell.Text), 64) // number has checked it
+	section, signed := format.sectionFor(n)
+	if section == nil {
+		return cell
+	}
+	r, c := s.r, &column{}
+	if s.place <= len(r.columns) {
+		c = r.columns[s.place-1]
+	}
+	if c.is.Number {
+		s.checkCurrency(rec, c, section.currency)
+		if section.shift == 2 {
+			r.remark(c, "percentages are read as fractions, so 15% is 0.15")
+		}
+		return cell
+	}
+	isText := c.kind == "string" || c.name == "" && len(r.columns) > 0 && r.options.Type(PlaceName(s.place-1)) == "string"
+	if !section.isCode() && (!isText || section.opaque || r.options.describing) {
+		return cell
+	}
+	shown := section.show(n, signed)
+	if shown == "" { // a format that hides the value must not lose it
+		return cell
+	}
+	return Cell{[]byte(shown), Quoted}
+}
+
+// checkCurrency refuses a second currency in a column, because none is stored.
+func (s *xlsxSource) checkCurrency(rec *Record, c *column, currency string) {
+	switch {
+	case currency == "" || currency == c.currency:
+	case c.currency == "":
+		c.currency, c.currencyLine = currency, rec.Line
+		s.r.remark(c, "the amounts are in "+currency+", which is not stored")
+	default:
+		rec.Err = fmt.Errorf("the format of column %q shows %s, but %s in line %d; move the currencies to a column of their own, and format the amounts as numbers",
+			c.name, currency, c.currency, c.currencyLine)
+	}
 }
 
 func (b *workbook) number(text []byte, format numberFormat) Cell {
@@ -125,9 +141,6 @@ func (b *workbook) number(text []byte, format numberFormat) Cell {
 	}
 	if !allDigits(text) {
 		text = value.AppendDouble(nil, f) // 1.1 is stored as 1.1000000000000001
-	}
-	if len(text) < format.width && allDigits(text) {
-		return Cell{append(bytes.Repeat([]byte("0"), format.width-len(text)), text...), Plain}
 	}
 	return Cell{text, Literal}
 }

@@ -42,12 +42,12 @@ var trips = map[string]func(trip){
 	"sqlite": func(p trip) {
 		db, err := sqlite3.Open(filepath.Join(p.dir, "samples.db"))
 		p.check(err)
-		p.check(errors.Join(db.Exec(p.cluster.lockstep(p, "export", "source", "samples", "--format=sql")), db.Close()))
+		p.check(errors.Join(db.Exec(p.cluster.lockstep(p, "export", "source", "samples", "--format=sql", "--accept-losses")), db.Close()))
 		p.lockstep("import " + p.name + " --sqlite samples.db")
 	},
 	"postgresql": func(p trip) {
 		pg := postgres.ForTest(p)
-		_, err := pg.Query(p.Context(), p.cluster.lockstep(p, "export", "source", "samples", "--format=sql", "--dialect=postgresql"))
+		_, err := pg.Query(p.Context(), p.cluster.lockstep(p, "export", "source", "samples", "--format=sql", "--dialect=postgresql", "--accept-losses"))
 		p.check(err)
 		p.importFrom(pg, "samples")
 	},

@@ -31,7 +31,7 @@ type sqlRunner struct {
 	pattern string   // empty for a single group
 	matched []string // the groups of a pattern
 	form    string
-	raw     bool
+	guard   csvfield.Guard
 	params  client.Statement // without SQL
 	options client.SQLOptions
 	timeout time.Duration // of each statement; 0: the client's default, or none for a stream
@@ -92,7 +92,8 @@ and the column _group says which one returned a row.
 			if !slices.Contains([]string{"table", "json", "csv"}, s.form) {
 				return cli.Usagef("--output: must be table, json or csv")
 			}
-			if s.raw && s.form != "csv" {
+			s.guard.Notify = func(text string) { s.warn([]string{text}) }
+			if s.guard.Raw && s.form != "csv" {
 				return cli.Usagef("--raw is for -o csv")
 			}
 			if strings.ContainsAny(args[0], " \t\n") {
@@ -133,7 +134,7 @@ and the column _group says which one returned a row.
 	conn.AddFlags(c)
 	c.Flags().StringVarP(&s.form, "output", "o", "table", "output format: `table|json|csv`")
 	cli.AddWideFlag(c)
-	c.Flags().BoolVar(&s.raw, "raw", false, "with -o csv: don't put ' before text that a spreadsheet would run as a formula")
+	c.Flags().BoolVar(&s.guard.Raw, "raw", false, "with -o csv: don't put ' before text that a spreadsheet would run as a formula")
 	c.Flags().StringVarP(&file, "file", "f", "", "read statements from `FILE`; - is standard input")
 	c.Flags().StringVar(&history, "history", "~/.lockstep_sql_history", "the shell's history `FILE`; empty saves none")
 	c.Flags().StringVar(&s.options.Consistency, "consistency", "", "linearizable, session, bounded or local")
@@ -216,7 +217,7 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 		}
 		defer rows.Close()
 		s.warn(rows.Warnings)
-		return sqlCSV(s.Out, rows, !s.raw)
+		return sqlCSV(s.Out, rows, &s.guard)
 	}
 	began := time.Now()
 	r, err := s.client.SQL(ctx, s.group, statement, s.options)
@@ -262,11 +263,11 @@ func sqlResultTable(w io.Writer, r *client.SQLResult) error {
 
 // sqlCSV writes the same CSV as the server. It converts a stream of JSON rows, because only that
 // has the code of a late error. encoding/csv can't write null and empty text differently.
-func sqlCSV(to io.Writer, rows *client.SQLRows, escape bool) error {
+func sqlCSV(to io.Writer, rows *client.SQLRows, guard *csvfield.Guard) error {
 	w := bufio.NewWriterSize(to, 64<<10)
-	err := writeWhole(w, csvHead(rows.Columns, escape))
+	err := writeWhole(w, csvHead(rows.Columns, guard))
 	for err == nil && rows.Next() {
-		err = writeWhole(w, csvRow(rows.Columns, rows.Values(), escape))
+		err = writeWhole(w, csvRow(rows.Columns, rows.Values(), guard))
 	}
 	if rows.Err() == nil {
 		return w.Flush() // it repeats the error of a failed write
@@ -285,18 +286,18 @@ func breakOffCSV(w *bufio.Writer, cause error) error {
 	return err
 }
 
-func csvHead(columns []client.Column, escape bool) string {
+func csvHead(columns []client.Column, guard *csvfield.Guard) string {
 	fields := make([]string, len(columns))
 	for i, c := range columns {
-		fields[i] = csvText(c.Name, escape)
+		fields[i] = string(guard.Finish([]byte(c.Name), 0, true))
 	}
 	return strings.Join(fields, ",") + "\r\n"
 }
 
-func csvRow(columns []client.Column, values []json.RawMessage, escape bool) string {
+func csvRow(columns []client.Column, values []json.RawMessage, guard *csvfield.Guard) string {
 	fields := make([]string, len(values))
 	for i, v := range values {
-		fields[i] = csvValue(v, columns[i].Type, escape)
+		fields[i] = csvValue(v, columns[i].Type, guard)
 	}
 	return strings.Join(fields, ",") + "\r\n"
 }
@@ -310,7 +311,7 @@ func writeWhole(w *bufio.Writer, line string) error {
 	return err
 }
 
-func csvValue(v json.RawMessage, columnType string, escape bool) string {
+func csvValue(v json.RawMessage, columnType string, guard *csvfield.Guard) string {
 	text := string(v)
 	if text == "null" {
 		return ""
@@ -319,12 +320,8 @@ func csvValue(v json.RawMessage, columnType string, escape bool) string {
 		_ = json.Unmarshal(v, &text) // the client has checked it
 	}
 	isText := columntype.Of(columnType).Text || columnType == "any" && !negativeNumber.MatchString(text)
-	return csvText(text, escape && isText)
+	return string(guard.Finish([]byte(text), 0, isText))
 }
 
 // negativeNumber also matches the large integers and durations that JSON has as strings.
 var negativeNumber = regexp.MustCompile(`^-[0-9.]+(e[-+][0-9]+|s)?$`)
-
-func csvText(text string, escape bool) string {
-	return string(csvfield.Finish([]byte(text), 0, escape))
-}

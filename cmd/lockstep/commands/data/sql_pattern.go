@@ -157,13 +157,13 @@ func (out *joinedCSV) add(ctx context.Context, group string, statement client.St
 	shown := withGroupColumn(rows.Columns)
 	if !out.hasBegun {
 		out.hasBegun, out.columns = true, rows.Columns
-		_ = writeWhole(out.w, csvHead(shown, !out.raw))
+		_ = writeWhole(out.w, csvHead(shown, &out.guard))
 	}
 	if err := out.checkSameColumns(out.columns, rows.Columns, group); err != nil {
 		return err
 	}
 	for rows.Next() {
-		if writeWhole(out.w, csvRow(shown, withGroup(group, rows.Values()), !out.raw)) != nil {
+		if writeWhole(out.w, csvRow(shown, withGroup(group, rows.Values()), &out.guard)) != nil {
 			break
 		}
 	}

@@ -360,9 +360,9 @@ func (s *sqlRunner) writeResult(rows, counts io.Writer, statement string, r clie
 	switch {
 	case r.Columns == nil:
 	case s.form == "csv":
-		_, err = io.WriteString(rows, csvHead(r.Columns, !s.raw))
+		_, err = io.WriteString(rows, csvHead(r.Columns, &s.guard))
 		for n := 0; err == nil && n < len(r.Rows); n++ {
-			_, err = io.WriteString(rows, csvRow(r.Columns, r.Rows[n], !s.raw))
+			_, err = io.WriteString(rows, csvRow(r.Columns, r.Rows[n], &s.guard))
 		}
 	default:
 		err = sqlResultTable(rows, &client.SQLResult{Columns: r.Columns, Rows: r.Rows})

@@ -24,6 +24,7 @@ import (
 	"lockstep/cmd/lockstep/internal/origin"
 	"lockstep/cmd/lockstep/internal/selection"
 	"lockstep/engine/schema/tree"
+	"lockstep/router/csvfield"
 	"lockstep/router/outline"
 	"lockstep/txlog/outfile"
 )
@@ -37,7 +38,8 @@ type tableExport struct {
 	group, table         string
 	format, dialect, out string
 	compression          string // "", ".gz" or ".zst"
-	all, raw             bool
+	all, acceptLosses    bool
+	guard                csvfield.Guard
 	revision             uint64
 	warnings             []string
 	origin               origin.Origin // with --all
@@ -46,6 +48,7 @@ type tableExport struct {
 
 func exportCommand(a *cli.App) *cobra.Command {
 	e := &tableExport{app: a}
+	e.guard.Notify = e.warn
 	c := &cobra.Command{
 		Use:   "export GROUP [TABLE]",
 		Short: "Write tables as CSV, JSON Lines, SQL or a spreadsheet",
@@ -65,7 +68,7 @@ not clinic/10. Calls and files need a folder, and are read after the rows, as th
 		Example: `  lockstep export bank accounts --out accounts.csv
   lockstep export bank --all --out bank.xlsx
   lockstep export bank --all --format jsonl.zst --out bank-data
-  lockstep export bank --all --format sql | sqlite3 bank.db
+  lockstep export bank --all --format sql --accept-losses | sqlite3 bank.db
   lockstep export clinic --tables patients,visits --where "row.clinic == 'north'" \
     --calls "params.clinic == 'north'" --files clinics/north/ --out north`,
 		Args: cobra.RangeArgs(1, 2),
@@ -94,7 +97,8 @@ not clinic/10. Calls and files need a folder, and are read after the rows, as th
 	c.Flags().StringVar(&e.format, "format", "", "csv, jsonl, sql or xlsx, optionally with .gz or .zst (default: from --out, else csv)")
 	c.Flags().StringVar(&e.out, "out", "", "the `FILE` or folder to write (default: standard output, or the folder GROUP)")
 	c.Flags().StringVar(&e.dialect, "dialect", "", "for sql: sqlite or postgresql (default sqlite)")
-	c.Flags().BoolVar(&e.raw, "raw", false, "for csv: don't put ' before text that a spreadsheet would run as a formula")
+	c.Flags().BoolVar(&e.guard.Raw, "raw", false, "for csv: don't put ' before text that a spreadsheet would run as a formula")
+	c.Flags().BoolVar(&e.acceptLosses, "accept-losses", false, "for sql: write the dump although it lacks rules such as checks, or rounds values")
 	c.Flags().Var((*cli.RevisionFlag)(&e.revision), "at-revision", "export the state at an earlier `REVISION`")
 	e.part.addFlags(c)
 	return c
@@ -132,8 +136,10 @@ func (e *tableExport) chooseFormat() error {
 		return cli.Usagef("--format: must be csv, jsonl, sql or xlsx")
 	case named != "" && named != e.format, named+namedCompression != "" && namedCompression != e.compression:
 		return cli.Usagef("--format %s%s doesn't match the name %s: change one of them", given, givenCompression, e.out)
-	case e.raw && e.format != "csv":
+	case e.guard.Raw && e.format != "csv":
 		return cli.Usagef("--raw is for csv; %s never changes text", e.format)
+	case e.acceptLosses && e.format != "sql":
+		return cli.Usagef("--accept-losses is for --format sql")
 	case e.dialect != "" && e.format != "sql":
 		return cli.Usagef("--dialect is for --format sql")
 	case !slices.Contains([]string{"", "sqlite", "postgresql", "postgres"}, e.dialect):
@@ -157,12 +163,19 @@ func (e *tableExport) newFormat(w io.Writer, tables []*exporter.Table) exporter.
 	case "jsonl":
 		return exporter.JSONLines(w)
 	case "sql":
-		return exporter.SQL(w, strings.HasPrefix(e.dialect, "postgres"), func(text string) { e.warnings = append(e.warnings, text) }, tables...)
+		return exporter.SQL(w, e.sqlOptions(), tables...)
 	case "xlsx":
 		return exporter.XLSX(w)
 	}
-	return exporter.CSV(w, e.raw)
+	return exporter.CSV(w, &e.guard)
 }
+
+func (e *tableExport) sqlOptions() exporter.SQLOptions {
+	return exporter.SQLOptions{Postgres: strings.HasPrefix(e.dialect, "postgres"), AcceptLosses: e.acceptLosses, Warn: e.warn}
+}
+
+// warn keeps a text for the end of the export.
+func (e *tableExport) warn(text string) { e.warnings = append(e.warnings, text) }
 
 func (e *tableExport) run(ctx context.Context) error {
 	cl, err := e.conn.Client()
@@ -181,6 +194,11 @@ func (e *tableExport) run(ctx context.Context) error {
 	defer source.Close()
 	if err := e.part.narrow(ctx, source); err != nil {
 		return err
+	}
+	if e.format == "sql" {
+		if err := exporter.CheckSQL(e.sqlOptions(), source.Tables...); err != nil {
+			return err
+		}
 	}
 	if e.table == "" {
 		if err := e.readOrigin(ctx, cl, source.Revision); err != nil {

@@ -341,13 +341,14 @@ func interruptible(ctx context.Context, in io.Reader) io.Reader {
 var readingFlagNames = []string{
 	"format", "encoding", "separator", "sheet", "date-order", "decimal", "time-zone",
 	"header", "columns", "quotes", "escapes", "null", "keep-spaces", "raw",
+	"first-year", "totals", "hidden", "merged", "whole-input",
 }
 
 // readingFlags adds the flags that say how to read a file.
 func (r *importRun) readingFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&r.reading.Format, "format", "", "`csv|tsv|jsonl|json|xlsx` (default: detected)")
-	f.StringVar(&r.reading.Encoding, "encoding", "", "`NAME` of the encoding, such as utf-8 or windows-1252 (default: detected)")
+	f.StringVar(&r.reading.Encoding, "encoding", "", "`NAME` of the encoding, such as windows-1252 (default: UTF-8, or what a byte order mark says)")
 	f.StringVar(&r.reading.Separator, "separator", "", "the `CHARACTER` between cells, or tab (default: detected)")
 	f.StringVar(&r.reading.Sheet, "sheet", "", "`NAME` or number of the sheet; in JSON, the member that holds the rows")
 	f.StringVar(&r.reading.DateOrder, "date-order", "", "how to read 03/04/2026: `dmy|mdy|ymd`")
@@ -359,5 +360,10 @@ func (r *importRun) readingFlags(c *cobra.Command) {
 	f.StringVar(&r.reading.Escapes, "escapes", "", "read backslash escapes as a database writes them: `postgres|mysql|none` (default: detected)")
 	f.StringArrayVar(&r.reading.Null, "null", nil, "read unquoted cells with this `TEXT` as null, such as NA (repeatable)")
 	f.BoolVar(&r.reading.KeepSpaces, "keep-spaces", false, "keep the spaces around unquoted cells")
+	f.IntVar(&r.reading.FirstYear, "first-year", 0, "years with two digits are in the hundred years from this `YEAR` on")
+	f.StringVar(&r.reading.Totals, "totals", "", "what to do with rows that are the total of others: `skip|keep` (default: reject them)")
+	f.StringVar(&r.reading.Hidden, "hidden", "", "what to do with a sheet's hidden rows: `skip|keep` (default: reject them)")
+	f.StringVar(&r.reading.Merged, "merged", "", "give the value of merged cells to each of them, or only to the first: `fill|first` (default: fill text downwards)")
+	f.BoolVar(&r.reading.WholeInput, "whole-input", false, "a pipe is complete, although its last line has no end")
 	f.BoolVar(&r.reading.Raw, "raw", false, "keep the ' that export puts before text that looks like a formula")
 }

@@ -85,12 +85,15 @@ func (r *importRun) proposeTable(ctx context.Context, s *growingSchema, table st
 	defer r.Waiting("reading all rows to derive the table")()
 	r.reading.Table = table
 	p, err := importer.Propose(ctx, input, r.reading, r.mapped, r.ignored)
+	if err == nil && !isNew && r.resume == "" {
+		err = p.CheckNames(s.document)
+	}
 	if err != nil || !isNew {
 		return p, err
 	}
-	if has, err := s.hasApplications(ctx); err != nil {
+	if language, err := s.language(ctx); err != nil {
 		return nil, err
-	} else if !has {
+	} else if language < lang.ApplicationsVersion {
 		p.WithoutDecimals()
 	}
 	if err = p.Verify(ctx); err == nil && p.Numbered() && (r.upsert || r.skip) {

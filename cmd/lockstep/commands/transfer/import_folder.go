@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,6 +61,7 @@ func (r *importRun) fromFolder(cmd *cobra.Command, args []string) error {
 	if err := r.reading.Check(); err != nil {
 		return cli.Usagef("%w", err)
 	}
+	r.reading.Totals = cmp.Or(r.reading.Totals, "keep") // each row of an export is a row of its table
 	f := &folderImport{importRun: r, path: args[1], files: map[string]string{}}
 	return r.session(cmd, args[0], func(ctx context.Context) error {
 		if err := f.open(); err != nil {
@@ -80,7 +82,7 @@ func (f *folderImport) open() error {
 	if len(problems) > 0 {
 		return fmt.Errorf("%s: %s", name, problems[0])
 	}
-	if json.Unmarshal(doc.Canonical(), &f.exported) != nil || len(f.exported["tables"]) == 0 {
+	if json.Unmarshal(doc.AsWritten(), &f.exported) != nil || len(f.exported["tables"]) == 0 {
 		return fmt.Errorf("%s is not a schema with tables", name)
 	}
 	delete(f.exported["procedures"], unfinishedMark)
@@ -194,10 +196,8 @@ func (f *folderImport) addTables(s *growingSchema, current importer.Parts, mark 
 	}
 	if len(added) > 0 {
 		parts := f.exported.Tables(added)
-		for _, name := range slices.Sorted(maps.Keys(parts["functions"])) {
-			if current["functions"][name] != nil {
-				f.note(fmt.Sprintf("%s has a function %s already, so the new tables use that one", f.group, name))
-			}
+		if err := f.checkFunctions(parts, current); err != nil {
+			return nil, err
 		}
 		if mark {
 			parts["procedures"] = map[string]json.RawMessage{unfinishedMark: []byte(unfinishedSteps)}

@@ -1,8 +1,10 @@
 package transfer
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -47,13 +49,42 @@ func (f *folderImport) checkOrigin(ctx context.Context, s *growingSchema, tables
 	if err != nil {
 		return err
 	}
-	if d := origin.Compare(source, target, slices.Sorted(maps.Keys(f.files))...); !f.sameValues && len(d.Old) > 0 {
-		return fmt.Errorf("%s may have old values: %s\nNothing was imported. Import the folder into a new group, apply the conversions there, and export that. "+
-			"If the values are right as they are, add --same-values", f.path, strings.Join(d.Old, "; "))
-	} else if !f.sameValues {
-		f.warn(slices.Concat(d.New, d.Lacking)...)
+	if err := f.checkValues(f.path, origin.Compare(source, target, slices.Sorted(maps.Keys(f.files))...)); err != nil {
+		return err
 	}
 	return f.checkNumbers(ctx, s.document, source, target, tables, "")
+}
+
+// checkValues fails if an input's values may have another meaning in the group.
+func (r *importRun) checkValues(input string, d origin.Differences) error {
+	const otherwise = "If the values are right as they are, add --same-values"
+	switch old := slices.Concat(d.Old, d.Lacking); {
+	case r.sameValues:
+	case len(old) > 0:
+		return fmt.Errorf("%s may have old values: %s\nNothing was imported. Import the folder into a new group, apply the conversions there, and export that. %s",
+			input, strings.Join(old, "; "), otherwise)
+	case len(d.New) > 0:
+		return fmt.Errorf("%s may have old values: %s\nNothing was imported. Apply that conversion to it first. %s", r.group, strings.Join(d.New, "; "), otherwise)
+	}
+	return nil
+}
+
+// checkFunctions fails if a new table would use a function of the group in place of the folder's.
+func (f *folderImport) checkFunctions(needed, current importer.Parts) error {
+	for _, name := range slices.Sorted(maps.Keys(needed["functions"])) {
+		theirs, ours := jsontext.Value(needed["functions"][name]).Clone(), jsontext.Value(current["functions"][name]).Clone()
+		if len(ours) == 0 || f.sameValues {
+			continue
+		}
+		if err := errors.Join(theirs.Canonicalize(), ours.Canonicalize()); err != nil {
+			return err
+		}
+		if !bytes.Equal(theirs, ours) {
+			return fmt.Errorf("%s has another function %s, which the new tables would use: rename it in %s. If both mean the same, add --same-values",
+				f.group, name, filepath.Join(f.path, exportedSchema))
+		}
+	}
+	return nil
 }
 
 // checkNumbers fails if a row would get a stranger as its parent. only names the one table that is imported, if any.
@@ -75,12 +106,8 @@ func (f *folderImport) checkNumbers(ctx context.Context, document []byte, source
 	}
 	found, err := importer.FindStranger(document, input, f.storedRows(ctx), f.upsert, only)
 	switch {
-	case client.HasCode(err, "forbidden"), err != nil && source.Group == "" && ctx.Err() == nil:
-		f.warn("rows may get the wrong parent, because the numbers of " + f.path + " can't be compared with those here: " + err.Error())
 	case err != nil:
 		return fmt.Errorf("comparing numbered rows, which --same-rows leaves out: %w", err)
-	case found != "" && source.Group == "" && !f.isForeign(ctx, doc, document, input, only):
-		f.warn(fmt.Sprintf("%s, which differs between %s and %s. That is the wrong parent if the folder is from another group; --same-rows says that it is the same row", found, f.path, f.group))
 	case found != "":
 		return fmt.Errorf("%s, which differs between %s and %s. Two sequences may have given one number to different parents\n"+
 			"Nothing was imported. Give the parent a free number in the folder's files. If equal numbers mean the same row, add --same-rows", found, f.path, f.group)
@@ -130,7 +157,7 @@ func (r *importRun) storedRows(ctx context.Context) importer.Rows {
 	}
 }
 
-// checkFile compares a single file of an exported folder. It only warns of old values, because any file may lie beside a schema.
+// checkFile compares a single file of an exported folder.
 func (r *importRun) checkFile(ctx context.Context, table string) error {
 	folder, name := filepath.Split(r.reading.Name)
 	if !strings.HasPrefix(name, table+".") {
@@ -142,12 +169,12 @@ func (r *importRun) checkFile(ctx context.Context, table string) error {
 		return nil // it is no export
 	}
 	source, target, err := r.sides(ctx, folder, doc.Canonical())
-	for _, text := range origin.Compare(source, target, table).Old {
-		if !r.sameValues {
-			r.warn(fmt.Sprintf("%s may have old values, going by the %s beside it: %s", name, exportedSchema, text))
-		}
-	}
 	if err != nil {
+		return err
+	}
+	d := origin.Compare(source, target, table)
+	d.Lacking = nil // a single file may leave out any column
+	if err := r.checkValues(fmt.Sprintf("going by the %s beside it, %s", exportedSchema, name), d); err != nil {
 		return err
 	}
 	f := &folderImport{importRun: r, path: filepath.Clean(folder), files: map[string]string{}}

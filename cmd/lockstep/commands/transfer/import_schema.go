@@ -24,7 +24,7 @@ type growingSchema struct {
 }
 
 func (r *importRun) readSchema(ctx context.Context) (*growingSchema, error) {
-	current, err := r.cl.Schema(ctx, r.group)
+	current, err := r.cl.SchemaAsWritten(ctx, r.group, false) // a change must keep the order of the columns
 	partial := client.HasCode(err, "forbidden") && !r.printSchema
 	if partial {
 		current, err = r.cl.ReadableSchema(ctx, r.group, "", 0)
@@ -69,17 +69,32 @@ func (s *growingSchema) lacks(table string) (bool, error) {
 	return true, nil
 }
 
-// hasApplications reports whether the group's language has decimals, dates, references and sequences.
-func (s *growingSchema) hasApplications(ctx context.Context) (bool, error) {
+// languageProbes has a table that needs each language on which a proposal depends, the newest first.
+var languageProbes = []struct {
+	language uint32
+	table    string
+}{
+	{lang.SafetyVersion, `{"key": ["id"], "columns": {"id": {"type": "int", "sql_name": "ID"}}}`},
+	{lang.UpkeepVersion, `{"key": ["id"], "columns": {"id": {"type": "int"}, "twice": {"type": "int", "computed": "row.id * 2"}}}`},
+	{lang.ApplicationsVersion, `{"key": ["day"], "columns": {"day": {"type": "date"}}}`},
+}
+
+// language returns the group's version of the language. Without a schema, it may be an earlier one with the same features.
+func (s *growingSchema) language(ctx context.Context) (uint32, error) {
 	if s.etag == "" || s.partial { // only a schema shows its language
-		return s.accepts(ctx, []byte(`{"tables": {"t": {"key": ["day"], "columns": {"day": {"type": "date"}}}}}`))
+		for _, probe := range languageProbes {
+			if accepted, err := s.accepts(ctx, []byte(`{"tables": {"t": `+probe.table+`}}`)); accepted || err != nil {
+				return probe.language, err
+			}
+		}
+		return 0, nil
 	}
 	var doc struct{ Derived struct{ Language uint32 } }
 	typed, err := s.run.cl.TypedSchema(ctx, s.run.group)
 	if err == nil {
 		err = cli.DecodeAnswer(typed.Document, &doc)
 	}
-	return doc.Derived.Language >= lang.ApplicationsVersion, err
+	return doc.Derived.Language, err
 }
 
 // add takes the new tables as YAML.

@@ -3,6 +3,7 @@ package transfer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,17 +13,20 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/importer"
 	"lockstep/cmd/lockstep/sqlitefile"
+	"lockstep/engine/lang"
 )
 
 // sqliteImport is lockstep import --sqlite.
 type sqliteImport struct {
 	*importRun
-	path string
+	path         string
+	acceptLosses bool
 
 	oneTable bool // the command names a table
 	tables   []*sqlitefile.Table
 	added    []*sqlitefile.Table // the ones that the group lacks
-	omitted  []string
+	omitted  []string            // rules and rows that the group won't get
+	remarks  []string            // what else it won't get
 	schema   *growingSchema
 }
 
@@ -30,6 +34,7 @@ type sqliteImport struct {
 func (r *importRun) addSQLite(c *cobra.Command) {
 	s := &sqliteImport{importRun: r}
 	c.Flags().StringVar(&s.path, "sqlite", "", "create and fill the tables of the SQLite database `FILE`; TABLE is optional")
+	c.Flags().BoolVar(&s.acceptLosses, "accept-losses", false, "with --sqlite, go on although rules such as triggers can't be carried over")
 	c.Example += "\n  lockstep import shop --sqlite app.db"
 	fileArgs, fromFile := c.Args, c.RunE
 	chosen := func() bool { return c.Flags().Changed("sqlite") }
@@ -42,6 +47,9 @@ func (r *importRun) addSQLite(c *cobra.Command) {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if chosen() {
 			return r.Runs(s.run)(cmd, args)
+		}
+		if s.acceptLosses {
+			return cli.Usagef("--accept-losses is for --sqlite: leave it out")
 		}
 		return fromFile(cmd, args)
 	}
@@ -78,6 +86,10 @@ func (s *sqliteImport) run(cmd *cobra.Command, args []string) error {
 		if err := s.showProposal(); err != nil || s.printSchema {
 			return err
 		}
+		if len(s.omitted) > 0 && !s.acceptLosses {
+			return errors.New("nothing was imported, because the group would lack what is listed under \"Not carried over\". " +
+				"Add --accept-losses to do without it, or write the rules into the output of --print-schema, and apply that first")
+		}
 		return s.copyTables(ctx)
 	})
 }
@@ -87,7 +99,10 @@ func (s *sqliteImport) chooseTables(db *sqlitefile.Database, names []string) err
 		return fmt.Errorf("%s has no ordinary tables to import", s.path)
 	}
 	if s.oneTable = len(names) > 0; !s.oneTable {
-		s.tables, s.omitted = db.Tables, db.Omitted
+		s.tables, s.remarks = db.Tables, db.Remarks
+		if s.resume == "" {
+			s.omitted = db.Omitted
+		}
 		return nil
 	}
 	t, err := db.Table(names[0])
@@ -100,7 +115,7 @@ func (s *sqliteImport) propose(ctx context.Context) (err error) {
 	if s.schema, err = s.readSchema(ctx); err != nil {
 		return err
 	}
-	applications, err := s.schema.hasApplications(ctx)
+	language, err := s.schema.language(ctx)
 	if err != nil {
 		return err
 	}
@@ -113,7 +128,9 @@ func (s *sqliteImport) propose(ctx context.Context) (err error) {
 			return cli.Usagef("--map and --ignore need a TABLE that the group has; to create it, edit and apply the output of --print-schema")
 		}
 		stop := s.Waiting("inspecting " + t.Name)
-		t.Applications = applications && isNew // an existing table may have the key of an earlier proposal
+		if isNew { // an existing table may have the key of an earlier proposal
+			t.Language = language
+		}
 		err = t.Inspect()
 		if stop(); err != nil {
 			return fmt.Errorf("%s: %w", s.path, err)
@@ -133,19 +150,30 @@ func (s *sqliteImport) propose(ctx context.Context) (err error) {
 		for _, text := range t.Omitted {
 			s.omitted = append(s.omitted, t.Name+": "+text)
 		}
+		for _, text := range t.Remarks {
+			s.remarks = append(s.remarks, t.Name+": "+text)
+		}
+	}
+	if language < lang.SafetyVersion {
+		s.omitted = append(s.omitted, fmt.Sprintf("the order and the names of the columns in SQL's *; they need language %d, see lockstep schema upgrade", lang.SafetyVersion))
 	}
 	return s.schema.add(sqlitefile.Schema(s.added))
 }
 
 func (s *sqliteImport) showProposal() error {
 	err := s.schema.show()
-	if len(s.omitted) > 0 {
-		s.say("Not carried over:")
+	s.sayList("Left out, which changes no result:", s.remarks)
+	s.sayList("Not carried over:", s.omitted)
+	return err
+}
+
+func (s *sqliteImport) sayList(heading string, texts []string) {
+	if len(texts) > 0 {
+		s.say(heading)
 	}
-	for _, text := range s.omitted {
+	for _, text := range texts {
 		s.say("  " + text)
 	}
-	return err
 }
 
 func (s *sqliteImport) copyTables(ctx context.Context) error {
