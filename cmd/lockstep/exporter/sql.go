@@ -44,7 +44,8 @@ func SQL(w io.Writer, o SQLOptions, tables ...*Table) Format {
 	f := &sqlFile{textFile: newTextFile(w, "\nerror: the export is incomplete;\nROLLBACK;\n"), tables: tables, options: o}
 	head := "-- For SQLite. For PostgreSQL, export with --dialect postgresql.\n"
 	if o.Postgres {
-		f.postgres, head = &postgres{warn: o.Warn, lose: f.lose, names: map[*Table]postgresNames{}}, "SET client_encoding = 'UTF8';\nSET standard_conforming_strings = on;\n"
+		f.postgres = &postgres{warn: o.Warn, lose: f.lose, names: map[*Table]postgresNames{}}
+		head = "SET client_encoding = 'UTF8';\nSET standard_conforming_strings = on;\n"
 	} else if slices.ContainsFunc(tables, func(t *Table) bool { return len(t.rules.References) > 0 }) {
 		head += "PRAGMA foreign_keys = OFF;\n" // as in SQLite's own dumps: a row may come before its parent
 	}

@@ -41,7 +41,8 @@ func (s *csvSource) noteDoubts(rec *Record) {
 
 var (
 	errCutRow     = errors.New("the input ends without a line end, so the pipe may have broken inside this row; if the row is complete, add --whole-input")
-	errJoinedRows = errors.New("quotes join this line and the next, although each has all its cells; use --quotes none for separate rows, or --quotes double for one")
+	errJoinedRows = errors.New("quotes join this line and the next, although each has all its cells; " +
+		"use --quotes none for separate rows, or --quotes double for one")
 )
 
 // checkWhole returns an error if a row may be only a part of one, or may be several.

@@ -155,7 +155,8 @@ func (s *sqliteImport) propose(ctx context.Context) (err error) {
 		}
 	}
 	if language < lang.SafetyVersion {
-		s.omitted = append(s.omitted, fmt.Sprintf("the order and the names of the columns in SQL's *; they need language %d, see lockstep schema upgrade", lang.SafetyVersion))
+		const lost = "the order and the names of the columns in SQL's *; they need language %d, see lockstep schema upgrade"
+		s.omitted = append(s.omitted, fmt.Sprintf(lost, lang.SafetyVersion))
 	}
 	return s.schema.add(sqlitefile.Schema(s.added))
 }
