@@ -227,14 +227,14 @@ func (d *Draft) Return(row []value.Value) error {
 }
 
 // End completes the present statement. The engine returns the plain columns of its written rows, if there are any.
-func (d *Draft) End(columns []program.ResultColumn, plain []int, warnings []string) error {
+func (d *Draft) End(columns []program.ResultColumn, plain []int) error {
 	s := d.present()
 	if d.isFunction() {
 		if err := d.checkReturning(s, plain); err != nil {
 			return err
 		}
 	}
-	s.ended, s.Columns, s.Warnings = true, columns, warnings
+	s.ended, s.Columns = true, columns
 	for _, column := range plain {
 		s.Returning = append(s.Returning, s.table.Place(column))
 	}

@@ -66,12 +66,6 @@ func (f sqlFormat) appendColumns(dst []byte, rows resultRows) []byte {
 		dst = value.AppendJSONString(append(comma(dst, i), `{"name":`...), c.Name)
 		dst = append(value.AppendJSONString(append(dst, `,"type":`...), c.Type), '}')
 	}
-	if r, ok := rows.(*sql.Rows); ok && len(r.Warnings()) > 0 {
-		dst = append(dst, `],"warnings":[`...)
-		for i, text := range r.Warnings() {
-			dst = value.AppendJSONString(comma(dst, i), text)
-		}
-	}
 	if f == sqlLines {
 		return append(dst, "]}\n"...)
 	}

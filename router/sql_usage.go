@@ -228,7 +228,7 @@ func (st *statement) whileIdle(wait func() error) error {
 
 // spend charges the cost so far to the caller.
 func (st *statement) spend(cost uint64) {
-	if st.rq.Caller != nil {
+	if st.rq.Caller != nil && cost > st.spent { // a statement that fails to compile takes its cost with it
 		st.srv.Spent(st.rq.Caller, cost-st.spent)
 		st.spent = cost
 	}

@@ -23,7 +23,7 @@ func (v *viewer) consoleSQL() {
 	v.sees(".caret", "  ownr from accounts\n  ^")
 	v.audit("sql-error")
 	run("select date('now') - 7")
-	v.sees(".warning", "only the year of date('now')")
+	v.sees(".problem", "arithmetic would use only its year")
 	run("select owner from accounts where owner like '<%'")
 	v.sees("td", "<img src=x onerror=alert(1)>")
 	v.equals(`document.querySelector("figure")`, "null")

@@ -56,8 +56,8 @@ func checkSQLCommand(t *testing.T) {
 		{"", "select 1\nas a; select 2 as b", 0, "A\n1\nB\n2\n"},
 		{"", "select 1;\nselect nothing_;\nselect 3;", cli.ExitRefused, "1\nlockstep: the statement that ends in line 2"},
 		{"|-f-|a=x", "select :a;\n.quit\nwrong;", 0, "x\n"},
-		{"|select date('2026-03-09') - 7 as y", "", 0, "for the year\nY\n2019\n"},
-		{"|select date('now') - 7|-ocsv", "", 0, "warning: arithmetic uses only the year of date('now')"},
+		{"|select date('2026-03-09') - 7 as y", "", cli.ExitRefused, "arithmetic would use only its year"},
+		{"|values (1, 'a')|-ocsv|--write", "", 0, "column1,column2\r\n1,a\r\n"},
 		{"|select 1|-oyaml", "", cli.ExitUsage, "table, json or csv"},
 		{"|" + endlessSQL + "select count(*) from n|-ocsv|--timeout=200ms", "", cli.ExitUnavailable, "lockstep:"},
 	} {

@@ -25,7 +25,7 @@ var allowedFunctions = strings.Fields(`
 	-> ->> json json_array json_array_length json_error_position json_extract json_group_array
 	json_group_object json_insert json_object json_patch json_pretty json_quote json_remove
 	json_replace json_set json_type json_valid
-	bytes decimal div duration timestamp with_type`)
+	bytes decimal div duration timestamp try with_type`)
 
 const (
 	asChanges = "the result of each statement has its changes, and expect_changes checks them"

@@ -233,7 +233,7 @@ func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, 
 	if err != nil {
 		return nil, err
 	}
-	return p, e.draft.End(nil, nil, nil)
+	return p, e.draft.End(nil, nil)
 }
 
 // checkRepetition refuses a batch that would change rows twice, or would silently change none.
@@ -280,7 +280,7 @@ func (e *evaluation) abandon(id string) error {
 	if _, err := e.access(t); err != nil {
 		return e.asAbort(err, false)
 	}
-	return e.draft.End(nil, nil, nil)
+	return e.draft.End(nil, nil)
 }
 
 // chosen returns the half-deleted row.

@@ -37,6 +37,8 @@ type analysis struct {
 	chosenFrom     map[ast.Expr][]operand // of coalesce, case and the like
 	decoderNumbers map[form]int           // their positions in decoders
 	withinWithType bool
+	withinTry      bool
+	sources        sources
 
 	plainCasts map[ast.Expr]int // the edit that begins each cast of a number to a decimal without a scale
 	operands   traits           // of the current expression, so far
@@ -64,6 +66,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, terms: map[ast.Expr][]operand{}, named: map[*ast.TableRef]bool{},
 			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed, noLoose: noLoose, plainCasts: map[ast.Expr]int{}}
 		a.chosenFrom, a.decoderNumbers = map[ast.Expr][]operand{}, map[form]int{}
+		a.sources = newSources()
 		a.uses, a.decimalUses, a.documentUses = map[int]int{}, map[int]int{}, map[int]int{}
 		if columns := a.query(s.tree, nil); a.noRoom && !noLoose {
 			noLoose = true
@@ -75,6 +78,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 				a.resultDecoders(columns)
 			}
 			a.refuseRoundedLiterals()
+			a.checkGroups()
 			s.adaptation = a.adaptation
 			return a.edits.apply(s.text), a.err
 		}
@@ -265,13 +269,17 @@ func (o operand) mayDiffer(kind lang.Kind) bool {
 	return kind != lang.KNull && o.has(fromTextLiteral|fromParam|fromList|fromJSON)
 }
 
-const plainNumber = fromNumber | fromYear | fromNumberLiteral | fromLongFraction
+const plainNumber = fromNumber | fromNumberLiteral | fromLongFraction
 
 // compare converts operands that are compared with each other. With keep, the operands are also
 // returned, or without an order the first one. Times are then only checked, and others may be packed.
 func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool) {
 	if a.compareDocuments(ordered, list, keep) {
 		return false
+	}
+	isStrict := a.conn.run.isStrict && !keep
+	if isStrict {
+		a.refuseNumbersBesideText(ordered, list)
 	}
 	if !keep {
 		a.loosenBesideColumn(list)
@@ -284,6 +292,9 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		return false
 	}
 	c := conversion{kind: all.comparedKind(), keep: keep || all.layout != anyLayout, emptyFirst: all.has(fromDigits)}
+	if isStrict && c.kind == lang.KNull && all.has(anyInstant) { // as text, 08:00 after a T would follow 09:00 after a space
+		c.kind = lang.KTimestamp
+	}
 	c.key = c.kind == lang.KDecimal // of marked parameters
 	mayBecomeExact := keep && all.only(anyGiven)
 	if all.has(fromParam|fromList) && all.has(plainNumber) && all.only(plainNumber|fromParam|fromList) && !mayBecomeExact {
@@ -305,7 +316,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 	if c.kind == lang.KTimestamp {
 		own = anyInstant
 	} else if c.kind == lang.KDouble {
-		own = fromNumber | fromAmount | fromYear | fromEpoch | fromDigits
+		own = fromNumber | fromAmount | fromEpoch | fromDigits
 	}
 	var typed, computed origin // of the operands with the type, and of all that aren't given
 	isColumn := false
@@ -347,7 +358,6 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		_, param := o.node.(*ast.BindParam)
 		c.smallNumber = typed.has(anyGiven) && !o.has(fromEpoch)
 		c.rounded = o.has(fromJSON | fromList | fromLongLiteral)
-		c.noYear = o.has(fromYear)
 		c.anyText = !ordered && (c.kind == lang.KUint || o.has(fromString|fromJSON) && !o.has(fromEpoch))
 		switch {
 		case !o.only(anyGiven) || !computed.only(own|anyGiven):

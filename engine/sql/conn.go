@@ -107,7 +107,7 @@ func (c *conn) open() (err error) {
 		return err
 	}
 	c.db.Limit(sqlite3.LIMIT_LENGTH, maxValueBytes)
-	c.db.Limit(sqlite3.LIMIT_VARIABLE_NUMBER, maxParams)
+	c.db.Limit(sqlite3.LIMIT_VARIABLE_NUMBER, maxDerivedParams)
 	c.db.Limit(sqlite3.LIMIT_ATTACHED, 0)
 	// A stable planner doesn't prepare a statement again for each value of a parameter.
 	for _, option := range []sqlite3.DBConfig{sqlite3.DBCONFIG_DEFENSIVE, sqlite3.DBCONFIG_ENABLE_QPSG} {
@@ -179,8 +179,8 @@ func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())
 	}
-	if len(text) > maxTextBytes {
-		return nil, overLimit("the statement is longer than %d KiB: pass long lists as a parameter, with in (select value from json_each(?))", maxTextBytes>>10)
+	if err := cmp.Or(r.checkLength(), c.run.charge(compileCost(text))); err != nil {
+		return nil, err
 	}
 	key.text = strings.Clone(text) // it may be a part of its request
 	c.textBytes += len(text) + len(r.types)
@@ -195,7 +195,7 @@ func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
 		return nil, err
 	}
 	// The rights come first, because later errors tell the types of columns.
-	if err := cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess()); err != nil {
+	if err := cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess(), c.run.charge(compileCost(text))); err != nil {
 		return nil, err
 	}
 	c.useSQLNames(s)
@@ -291,6 +291,9 @@ func (c *conn) compile(key statementKey, respelled edits) (s *statement, unknown
 	c.statements[key] = s // a connection is closed after any error
 	if len(tokens(rest)) > 0 {
 		return nil, false, invalid("the text has more than one statement: send each in its own request, or combine them with union all")
+	}
+	if s.BindCount() > maxParams && c.run.derived == nil {
+		return nil, false, invalid("%s", tooManyParams)
 	}
 	s.stopsEarly = s.hasWord("limit") || s.hasWord("exists")
 	for i := range s.BindCount() {

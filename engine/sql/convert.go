@@ -38,8 +38,6 @@ type adaptation struct {
 
 	results  []decoder // of the columns; may be empty
 	decoders []decoder // of the calls of with_type
-
-	warnings []string
 }
 
 // paramCheck refuses a wrong parameter even if no row is compared with it.
@@ -64,8 +62,8 @@ type conversion struct {
 	digits bool
 	// width means that a number becomes text with so many digits.
 	width int
-	// noYear means that a number is no year, as in date('now') - 7.
-	noYear bool
+	// onlyText means that the value is only checked, and must not be a number.
+	onlyText bool
 	// noTime means that the value is only checked, for a calculation.
 	noTime bool
 	// returned means that the result is used as a value, and not only compared.
@@ -131,6 +129,9 @@ func isLongInteger(text string) bool {
 
 // apply converts a text or a number. It returns null if the value stays as it is.
 func (c *conversion) apply(v value.Value) (value.Value, error) {
+	if c.onlyText && slices.Contains([]value.Kind{value.Int, value.Uint, value.Double}, v.Kind()) {
+		return value.Value{}, numberBesideText(c.name, "the parameter "+string(value.AppendText(nil, v)))
+	}
 	if c.amongInts {
 		return amongInts(v, c.toward)
 	}
@@ -287,9 +288,6 @@ func (c *conversion) number(v value.Value) (value.Value, error) {
 	case c.epoch != 0:
 		return instant(c.epoch, f), nil
 	case c.kind != lang.KTimestamp || c.anyNumber:
-	case c.noYear:
-		return value.Value{}, invalid("%s is a timestamp, and arithmetic has left only the year %g of the other side: "+
-			"write date(t, '-7 days'), or compute with julianday(t)", c.name, f)
 	case firstYear <= f && f <= lastYear && f == math.Trunc(f):
 		return value.OfString(strconv.Itoa(int(f))), nil
 	case f >= firstYear || f != 0 && !c.smallNumber || c.refuses == refusesFragments:

@@ -273,7 +273,7 @@ func (c *conn) addDecimals() error {
 }
 
 func isInternal(function string) bool {
-	own := []string{convertFunction, unpackFunction, zonedFunction, nowFunction, unpaddedFunction, decodingFunction}
+	own := []string{convertFunction, unpackFunction, zonedFunction, checkedTimeFunction, numberFunction, nowFunction, unpaddedFunction, decodingFunction}
 	return slices.Contains(own, function) || strings.HasPrefix(function, exactPrefix)
 }
 

@@ -259,7 +259,7 @@ func (a *analysis) needOnlyDecimals(columns ...output) {
 
 // keepingFunctions take a decimal as it is, or as its text.
 var keepingFunctions = strings.Fields(`coalesce ifnull if iif first_value last_value nth_value lag lead likely unlikely likelihood
-	min max count sign typeof length octet_length instr like glob substr substring`)
+	min max count sign typeof length octet_length instr like glob substr substring try`)
 
 var decimalRemedies = map[string]string{
 	"avg": "div(sum(x), count(x), 2, 'half_up'), or " + asDouble, "total": "coalesce(sum(x), 0)",

@@ -80,7 +80,7 @@ select id from t order by D desc, id
 select D x, D from t where x > N order by x, 2
 select * from (select D x, N y from t limit 99) where y < x order by 1, 2
 select distinct D from t order by 1
-select count(*) from (select distinct D from t order by id)
+select count(*) from (select distinct D from t order by random())
 select D, count(*), sum(D) s from t group by 1 having s > -9 order by s, 1
 select min(D), max(D), count(distinct D), sum(distinct D), sum(D) filter (where D > N) from t
 select N from t union select D from t order by 1

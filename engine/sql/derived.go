@@ -12,6 +12,14 @@ import (
 	"lockstep/engine/value"
 )
 
+// The limits of a statement apply to what its author has sent. These leave room for what a derived one adds.
+const (
+	// maxDerivedBytes is enough for a statement that consists of the shortest values, as in "1,", and has "decimal(1)," for each.
+	maxDerivedBytes = 8 * maxTextBytes
+	// maxDerivedParams is all that SQLite allows. The columns of a row follow the author's parameters.
+	maxDerivedParams = 32_766
+)
+
 // derived is a SELECT that is made of the parts of a statement that writes.
 type derived struct {
 	text   string
@@ -23,6 +31,7 @@ type derived struct {
 	hasSubquery bool
 	kinds       string // see columnKinds
 	isReturned  bool   // the caller gets its rows
+	inserts     bool   // its only table is the SELECT of an INSERT
 }
 
 // copied says that a text continues like its source from two positions on.
@@ -54,7 +63,7 @@ type deriver struct {
 
 func (w *deriver) add(texts ...string) *deriver {
 	for _, text := range texts {
-		if len(w.buf) > maxTextBytes { // it will be refused
+		if len(w.buf) > maxDerivedBytes { // it will be refused
 			break
 		}
 		w.buf = append(w.buf, text...)
@@ -78,7 +87,7 @@ func (w *deriver) copy(n ast.Node) *deriver {
 		w.add(w.parsed[from:end])
 	}
 	for _, c := range w.cuts[sort.Search(len(w.cuts), func(i int) bool { return w.cuts[i].start >= from }):] {
-		if c.end > n.End() || len(w.buf) > maxTextBytes {
+		if c.end > n.End() || len(w.buf) > maxDerivedBytes {
 			break
 		}
 		until(c.start)
@@ -91,11 +100,11 @@ func (w *deriver) copy(n ast.Node) *deriver {
 
 // copyRows adds a SELECT as a table with a column for each target: c0, c1 and so on.
 func (w *deriver) copyRows(s *ast.SelectStmt, columns int) *deriver {
-	w.add(`(with "given rows"(c0`)
+	w.add(`(with "`, givenRows, `"(c0`)
 	for i := 1; i < columns; i++ {
 		w.add(", c", strconv.Itoa(i))
 	}
-	return w.add(") as (").copy(s).add(`) select * from "given rows")`)
+	return w.add(") as (").copy(s).add(`) select * from "`, givenRows, `")`)
 }
 
 // addColumn adds the i-th column of copyRows. For a decimal, the analysis then refuses a number that SQLite has rounded.

@@ -17,7 +17,8 @@ import (
 )
 
 func refusal(status int, code, format string, args ...any) *program.Refusal {
-	return &program.Refusal{Status: status, Code: code, Detail: fmt.Sprintf(format, args...)}
+	detail := strings.ToValidUTF8(fmt.Sprintf(format, args...), "\ufffd") // SQLite's messages repeat values, and the log takes only UTF-8
+	return &program.Refusal{Status: status, Code: code, Detail: detail}
 }
 
 func malformed(format string, args ...any) error {
@@ -148,8 +149,8 @@ func (c *conn) rejected(s *statement, err error) error {
 		if t := c.table(word); suspect && dialect[word] != "" {
 			hint = fmt.Sprintf("; for %q, SQLite has %s", word, dialect[word])
 		} else if t != nil && strings.HasPrefix(detail, "no such column") {
-			if _, err := c.run.filter(t); err == nil {
-				hint = "; " + t.Name + " has " + c.columnNames(t)
+			if _, denied := c.run.filter(t); denied == nil {
+				hint = c.columnHint(t, message(err))
 			}
 		}
 		if !strings.Contains(detail, hint) {
@@ -184,6 +185,15 @@ func placed(detail, text string, at int) error {
 
 func (c *conn) unknownTable(name string) error {
 	return refusal(404, program.CodeUnknownTable, "the schema has no table %.100q: %s", name, c.tableNames())
+}
+
+// columnHint completes SQLite's message about a column that it can't find.
+func (c *conn) columnHint(t *schema.Table, message string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(message, "no such column: "), " - ") // advice about quotes may follow
+	if _, has := t.Column(unquoted(name[strings.LastIndex(name, ".")+1:])); has {
+		return "; that column of " + t.Name + " isn't visible here: select it in the subquery, or use the name that FROM gives its table"
+	}
+	return "; " + t.Name + " has " + c.columnNames(t)
 }
 
 func (c *conn) columnNames(t *schema.Table) string {

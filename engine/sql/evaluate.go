@@ -43,9 +43,8 @@ type evaluation struct {
 	// These belong to the present statement.
 	*write
 	args     *arguments
-	result   []Column  // of its last query for RETURNING
-	seen     []kindSet // as in Rows, for all of them
-	warnings []string
+	result   []Column        // of its last query for RETURNING
+	seen     []kindSet       // as in Rows, for all of them
 	usage    *StatementUsage // a forecast shares it
 	numbered bool            // one of its rows gets a number from a sequence
 }
@@ -79,8 +78,8 @@ func (p *Pool) Evaluate(d *engine.Draft, tx *Transaction, o Options, preview boo
 
 // begin compiles a statement and checks its parameters.
 func (e *evaluation) begin(s *Statement, batched bool) (err error) {
-	e.result, e.seen, e.warnings, e.numbered = nil, nil, nil, false
-	e.write, err = e.pool.compileWrite(e.draft.View().Compiled(), Options{Group: e.Group, Access: e.access}, s.Text, batched)
+	e.result, e.seen, e.numbered = nil, nil, false
+	e.write, err = e.pool.compileWrite(e.draft.View().Compiled(), Options{Group: e.Group, Access: e.access, Poll: e.charge}, s.Text, batched)
 	if err == nil && e.table != nil { // compiling checks that too, but the Pool may have the statement already
 		_, err = e.access(e.table)
 	}
@@ -117,7 +116,7 @@ func (e *evaluation) begin(s *Statement, batched bool) (err error) {
 	return e.asAbort(err, false)
 }
 
-// compileWrite keeps the statements that it has compiled. It uses only the Group and the Access of its options.
+// compileWrite keeps the statements that it has compiled. It uses only the Group, the Access and the Poll of its options.
 func (p *Pool) compileWrite(compiled *program.Compiled, o Options, text string, batched bool) (*write, error) {
 	text = strings.TrimPrefix(text, "\ufeff")
 	key := writeKey{compiled, compiled.Doc.Outline(), o.Group, text, batched}
@@ -126,6 +125,11 @@ func (p *Pool) compileWrite(compiled *program.Compiled, o Options, text string, 
 	p.mu.Unlock()
 	if w != nil {
 		return w, nil
+	}
+	if o.Poll != nil {
+		if err := o.Poll(compileCost(text[:min(len(text), maxTextBytes)])); err != nil {
+			return nil, err
+		}
 	}
 	if err := refuseMisread(text); err != nil {
 		return nil, err
@@ -201,11 +205,6 @@ func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilt
 func (e *evaluation) close(rows *Rows) {
 	e.noteUsage(rows)
 	e.cost, e.rowsRead = e.cost+rows.Cost(), e.rowsRead+rows.run.rowsRead
-	for _, text := range rows.Warnings() {
-		if !slices.Contains(e.warnings, text) {
-			e.warnings = append(e.warnings, text)
-		}
-	}
 	rows.Close()
 }
 
@@ -247,7 +246,7 @@ func (e *evaluation) query(r *Request) error {
 	for _, c := range e.result {
 		columns = append(columns, program.ResultColumn(c))
 	}
-	return e.draft.End(columns, nil, e.warnings)
+	return e.draft.End(columns, nil)
 }
 
 // newRow is a row to write.
@@ -336,7 +335,7 @@ func (e *evaluation) change() error {
 	for i, c := range e.result {
 		columns[i].Type = c.Type
 	}
-	return e.draft.End(columns, e.plain, e.warnings)
+	return e.draft.End(columns, e.plain)
 }
 
 // add writes a row, and returns the expressions of RETURNING for it.

@@ -23,7 +23,6 @@ const (
 	fromDays                         // the same from julianday()
 	fromDigits                       // with one of these two: strftime() returns the number as text
 	fromAmount                       // with fromNumber: it is computed from a duration, a uint or one of those numbers
-	fromYear                         // with fromNumber: it is computed from a date, of which SQLite reads the year
 	fromDay                          // a column of the type date
 	fromDecimal
 	fromUint
@@ -169,12 +168,15 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 		return f
 	case *ast.Ident:
 		c := a.lookUp(in, "", e.Name)
+		a.sources.columns[e] = c
 		if c.merged != "" {
 			a.edits.replace(e, " "+a.reference(c)+" ")
 		}
 		return c.form
 	case *ast.QualifiedRef:
-		return a.lookUp(in, e.Parts[len(e.Parts)-2].Name, e.Parts[len(e.Parts)-1].Name).form
+		c := a.lookUp(in, e.Parts[len(e.Parts)-2].Name, e.Parts[len(e.Parts)-1].Name)
+		a.sources.columns[e] = c
+		return c.form
 	case *ast.ParenExpr:
 		return a.expr(e.X, in)
 	case *ast.CollateExpr:
@@ -349,14 +351,17 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 		}
 		a.asNanoseconds(o, false)
 		number := f.asSum()
+		var use numberUse
 		switch number.meaning = meansCast; {
 		case strings.Contains(typ, "int"):
 			number.meaning |= meansInt
+			use = asInteger
 		case doubleType.MatchString(typ):
 			number.meaning |= meansDouble
 		default:
 			number.meaning |= meansNumber
 		}
+		a.needNumber(o, use)
 		return number
 	case f.has(anyInstant) && !f.has(fromNumber):
 		return form{origin: f.origin | fromTimeText, layout: f.layout} // any text may be compared with it

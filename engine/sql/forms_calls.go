@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/lang"
 )
 
-var textFunctions = strings.Fields(`char concat concat_ws format group_concat hex lower ltrim printf quote replace rtrim soundex
+var textFunctions = strings.Fields(`char concat concat_ws fold format group_concat hex lower ltrim printf quote replace rtrim soundex
 	string_agg trim unistr upper json json_array json_group_array json_group_object json_insert json_object
 	json_patch json_pretty json_quote json_remove json_replace json_set`)
 
@@ -28,6 +28,9 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	if name == withTypeFunction && len(e.Args) == 1 {
 		return a.withType(e, in)
 	}
+	if name == tryFunction {
+		return a.try(e, in)
+	}
 	var args []operand
 	for _, x := range e.Args {
 		args = append(args, a.operand(x, in))
@@ -41,7 +44,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 		return formOf(fromDecimal)
 	}
 	a.replaceNow(e, name, args)
-	a.dateCall(e, name)
+	a.dateCall(e, name, args)
 	extreme := name == "min" || name == "max"
 	switch {
 	case extreme && len(args) == 1:
@@ -115,9 +118,6 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	switch {
 	case slices.Contains(textFunctions, name):
 		return union(args).asText()
-	case name == "avg" && union(first).has(fromTimestamp): // SQLite's users expect the average year
-		a.warnOfYears(args[0])
-		return formOf(fromNumber | fromYear)
 	case slices.Contains(sumFunctions, name) && len(args) > 0:
 		a.asNumber(args[0], false)
 		return args[0].asSum()

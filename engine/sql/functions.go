@@ -41,7 +41,12 @@ func (c *conn) addFunctions() error {
 		db.CreateFunction(convertFunction, 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.converted),
 		db.CreateFunction(nowFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.agreedTime),
 		db.CreateFunction(unpackFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpack),
-		db.CreateFunction(zonedFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.zonedCall),
+		db.CreateFunction(zonedFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.zonedCall(false)),
+		db.CreateFunction(checkedTimeFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.zonedCall(true)),
+		db.CreateFunction(numberFunction, 3, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.checkedNumber),
+		db.CreateFunction(tryFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, func(ctx sqlite3.Context, args ...sqlite3.Value) {
+			ctx.ResultValue(args[0]) // SQLite only needs to know the name, because the analysis replaces each call
+		}),
 		db.CreateFunction(unpaddedFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpadded),
 		db.CreateFunction(withTypeFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS|sqlite3.RESULT_SUBTYPE, c.withType),
 		db.CreateFunction(decodingFunction, 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS|sqlite3.RESULT_SUBTYPE, c.withType),

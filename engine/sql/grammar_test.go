@@ -12,6 +12,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/value"
 )
 
@@ -28,6 +29,9 @@ type plainType struct {
 
 const calculations = `^(N [-+*/%] |- |sum|total|abs|round)`
 
+// readsNumbers matches the operators for which an earlier language takes the first digits of a text, as SQLite does.
+var readsNumbers = regexp.MustCompile(calculations + `|^avg|as (integer|real)`)
+
 var plainTypes = map[string]plainType{
 	"bool":      {"int", "%s == 1", "0 1", ""},
 	"int":       {"int", "%s", "-10 0 2 9 10", ""},
@@ -36,7 +40,7 @@ var plainTypes = map[string]plainType{
 	"decimal":   {"real", "decimal('%s')", "-10.25 -9.75 0.25 9.75 10.25", `^(N ([/%&|]|<<|>>) |~|avg|total)|collate`},
 	"string":    {"text", "%s", "'' '10' '9' 'nail' 'Nail'", ""},
 	"bytes":     {"blob", "%s", "x'31' x'3130' x'39'", ""},
-	"timestamp": {"text", "timestamp(%s)", "'1969-12-31T23:00:00.000000000Z' '2026-03-01T00:00:00.000000000Z' '2026-03-01T09:30:00.500000000Z'", calculations},
+	"timestamp": {"text", "timestamp(%s)", "'1969-12-31T23:00:00.000000000Z' '2026-03-01T00:00:00.000000000Z' '2026-03-01T09:30:00.500000000Z'", calculations + "|^avg"},
 	"date":      {"text", "date(%s)", "'1969-12-31' '2026-03-01' '2026-10-09'", calculations + "|^avg"},
 	"duration":  {"int", "duration('%sns')", "-10 0 9 10", ""},
 	"json":      {"text", "%s", "'[]' '[9]' '[10,2]'", ""},
@@ -186,6 +190,8 @@ func TestEveryOperatorAndClauseOverEveryType(t *testing.T) {
 	for seed := range *grammarSeeds {
 		g := grammar{rand.New(rand.NewPCG(8, uint64(seed))), types}
 		ours, native := g.tables(t)
+		lenient, _ := grammar{rand.New(rand.NewPCG(8, uint64(seed))), types}.tables(t) // it has the same rows
+		lenient.setLanguage(lang.TenantsVersion)
 		try := func(typ, clause, operator string) {
 			text := g.expand(strings.ReplaceAll(clause, "E", "("+operator+")"), typ, 2)
 			got, err := ours.plainRows(text)
@@ -194,6 +200,9 @@ func TestEveryOperatorAndClauseOverEveryType(t *testing.T) {
 					t.Errorf("seed %d: %s: %v, want a refusal", seed, text, err)
 				}
 				return
+			}
+			if plainTypes[typ].native == "text" && strings.Contains(fmt.Sprint(err), "must be a number here") && readsNumbers.MatchString(operator) {
+				got, err = lenient.plainRows(text)
 			}
 			want := plainRows(native, text)
 			for _, lines := range [][]string{got, want} {

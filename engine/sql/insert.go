@@ -62,7 +62,7 @@ func (w *writer) insert(s *ast.InsertStmt) error {
 		} else {
 			d.add("select * from (").copy(s.Select).add(")")
 		}
-		d.into = into
+		d.into, d.inserts = into, true
 		w.rows = d.done()
 	}
 	for _, clause := range clauses {
@@ -112,7 +112,11 @@ func (w *writer) keepDigits(d *deriver, s *ast.SelectStmt, into []target) error 
 	params := make([]int, len(into)) // cells that are parameters or null, less those that aren't
 	cell := func(i int, e ast.Expr, always bool) {
 		before, after := w.around(&into[i], e)
-		if l, ok := e.(*ast.Literal); !into[i].param && !(ok && (l.Kind == ast.LitNull || l.Kind == ast.LitBlob)) {
+		l, isLiteral := e.(*ast.Literal)
+		if isLiteral && l.Kind == ast.LitNull {
+			return
+		}
+		if !into[i].param && !(isLiteral && l.Kind == ast.LitBlob) {
 			params[i]++
 		}
 		if before != " (" && (always || isNumber(e) || before != " decimal(") {

@@ -35,7 +35,7 @@ func (f form) asAmount() form {
 	if f.has(fromDuration | fromEpoch | fromUint | fromAmount) {
 		return formOf(fromNumber | fromAmount)
 	}
-	return formOf(fromNumber | f.origin&fromYear)
+	return formOf(fromNumber)
 }
 
 func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
@@ -43,17 +43,11 @@ func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
 		return formOf(fromDecimal)
 	}
 	both, adds := x.or(y.form), e.Op == ast.OpAdd || e.Op == ast.OpSub
-	for i, o := range []operand{x, y} {
-		_, literal := []ast.Expr{e.X, e.Y}[i].(*ast.Literal)
-		if adds && o.only(fromDate) && (literal || both.has(fromDuration)) {
-			a.fail(noNumber(a.quote(o.node)))
-		}
+	for _, o := range []operand{x, y} {
 		a.asNumber(o, adds && both.has(fromDuration))
 	}
 	switch {
 	case adds && x.has(fromEpoch) && y.has(fromEpoch):
-	case adds && both.has(fromDate) && !both.has(fromEpoch):
-		return formOf(fromNumber | fromYear)
 	case e.Op == ast.OpMul && x.includes(meansDuration) && y.includes(meansDuration):
 		square := both.asSum()
 		square.meaning = meansCast | meansNumber
@@ -69,31 +63,23 @@ func noNumber(name string) error {
 		"julianday(b) - julianday(a) for days, unixepoch(t) for seconds, or strftime('%%Y', t) for the year", name)
 }
 
-// warnOfYears names only the first place, because the remedy is the same for all.
-func (a *analysis) warnOfYears(o operand) {
-	if a.warnings == nil {
-		a.warnings = []string{"arithmetic uses only the year of " + a.nameOf(o) +
-			": write date(t, '-7 days'), julianday(b) - julianday(a) for days, or strftime('%Y', t) for the year"}
-	}
-}
-
-// asNumber adapts an operand of a calculation. The results of date() only get a warning, because SQLite's users
-// subtract them to get years.
+// asNumber adapts an operand of a calculation.
 func (a *analysis) asNumber(o operand, isDuration bool) {
-	if o.has(anyInstant) && o.has(fromDate|fromTimeText) {
-		a.warnOfYears(o)
-	}
 	switch {
 	case o.layout == clockLayout:
 		a.fail(invalid("%s is a time of day, and arithmetic would use only its hour: write time(t, '+30 minutes'), or unixepoch(b) - unixepoch(a) for seconds", a.nameOf(o)))
 	case o.has(fromDay) && !o.has(fromTimeText):
 		a.fail(invalid("%s is a date, and arithmetic would use only its year: write date(d, '+30 days'), or julianday(b) - julianday(a) for days", a.nameOf(o)))
-	case !o.has(fromTimestamp) || o.has(fromTimeText):
-		a.asNanoseconds(o, isDuration)
-	case o.only(anyInstant | anyGiven):
+	case o.has(anyInstant) && o.only(anyTime|anyGiven):
 		a.fail(noNumber(cmp.Or(o.column, a.quote(o.node))))
-	default:
+	case o.has(anyInstant):
 		a.refuseTimes(o)
+	case isDuration || o.has(fromDuration):
+		a.asNanoseconds(o, isDuration)
+	case o.has(fromUint): // SQLite would round one beyond the ints
+		a.needNumber(o, asInteger)
+	default:
+		a.needNumber(o, 0)
 	}
 }
 

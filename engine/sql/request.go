@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
 
@@ -49,6 +50,9 @@ func ParseRequest(raw []byte) (*Request, error) {
 // decodeBody reads a request. form says how to write it.
 func decodeBody(raw []byte, doc any, form string) error {
 	err := json.Unmarshal(raw, doc, json.RejectUnknownMembers(true))
+	if tooLarge, ok := errors.AsType[*program.Refusal](err); ok {
+		return tooLarge
+	}
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
 		return malformed("%s is unknown or has the wrong type: %s", cmp.Or(string(wrong.JSONPointer), "the body"), form)
 	}
@@ -59,6 +63,12 @@ func decodeBody(raw []byte, doc any, form string) error {
 }
 
 func newRequest(text string, params, types jsontext.Value) (r *Request, err error) {
+	if countItems(params) > maxParams {
+		return nil, malformed("/params has too many values, because %s", tooManyParams)
+	}
+	if len(types) > maxTextTypesBytes {
+		return nil, malformed("/text_types is longer than %d KiB: give one type for each of params, or leave out those that are no decimals", maxTextTypesBytes>>10)
+	}
 	r = &Request{Text: text, written: &Request{Named: map[string]value.Value{}}}
 	switch params.Kind() {
 	case 0, 'n':

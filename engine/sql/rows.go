@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -126,6 +127,9 @@ func (r *Rows) step() error {
 		if kind == lang.KNull {
 			return failed("the column %s is infinite, which JSON can't express", r.names[i])
 		}
+		if kind == lang.KString && s.kinds[i] != lang.KString && r.run.needsUTF8() && !utf8.ValidString(r.values[i].Str()) {
+			return failed("the column %s has text that is no UTF-8: cut whole characters with substr() or printf('%%!.3s'), or cast it as blob", r.names[i])
+		}
 		r.seen[i].add(kind, r.values[i])
 		if size += memoryOf(r.values[i]); size > maxRowBytes {
 			return overLimit("a row is larger than %d MiB: select fewer or shorter columns", maxRowBytes>>20)
@@ -133,6 +137,9 @@ func (r *Rows) step() error {
 	}
 	return r.run.chargeBulk(uint64(size / copiedPerCost))
 }
+
+// needsUTF8 is false where an answer may still replace a broken character. The log takes none.
+func (r *run) needsUTF8() bool { return r.isStrict || r.inTransaction }
 
 func memoryOf(v value.Value) int {
 	const valueBytes = 24
@@ -163,9 +170,6 @@ func (r *Rows) Columns() []Column {
 	}
 	return columns
 }
-
-// Warnings describes what the statement computes although its author hardly means it.
-func (r *Rows) Warnings() []string { return r.run.statement.warnings }
 
 // Err returns the error that ended the result early.
 func (r *Rows) Err() error { return r.run.err }

@@ -27,6 +27,8 @@ const (
 	bytesPerCost = 4
 	// copiedPerCost is the number of bytes of a value that cost one unit to copy.
 	copiedPerCost = 64
+	// compiledByteCost is for each byte of a statement in each stage of compiling it: parsing, and adapting.
+	compiledByteCost = 5
 	// pollEvery is the cost between two calls of Options.Poll.
 	pollEvery = 2000
 	// yieldAfter is the cost from which a statement yields the processor: about the 10 ms of a time slice in Go.
@@ -103,6 +105,9 @@ func (r *run) charge(cost uint64) error {
 	}
 	return r.err
 }
+
+// compileCost is charged before a stage begins, because nothing can interrupt it.
+func compileCost(text string) uint64 { return compiledByteCost * uint64(len(text)) }
 
 // chargeBulk is for work on many bytes, which makes SQLite's own memory grow.
 func (r *run) chargeBulk(cost uint64) error {

@@ -83,6 +83,7 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 	var columns []output
 	var scopes, selects []*scope  // scopes also has those of VALUES
 	var branches, rows [][]output // rows also has those of VALUES
+	var queries []selectScope
 	for _, core := range s.Cores {
 		inner := &scope{outer: in, columns: map[columnName]output{}, stars: map[string][]output{}, windows: map[string]operand{}}
 		switch scopes = append(scopes, inner); core := core.(type) {
@@ -90,6 +91,7 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 			list := a.branch(core, inner)
 			branches, selects = append(branches, slices.Clone(list)), append(selects, inner)
 			rows = append(rows, list)
+			queries = append(queries, selectScope{core, slices.Clone(list), len(s.Cores) > 1})
 		case *ast.ValuesClause:
 			for _, row := range core.Rows {
 				var list []output
@@ -100,6 +102,10 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 				rows = append(rows, list)
 			}
 		}
+	}
+	if a.conn.run.isStrict {
+		a.refuseCrossedNames(s, queries)
+		a.sources.selects = append(a.sources.selects, queries...)
 	}
 	a.markedBranches(rows, scopes)
 	a.exactBranches(rows, scopes)
@@ -321,6 +327,9 @@ func (a *analysis) from(list []*ast.TableRef, in *scope) (conditions []ast.Expr)
 			columns = a.query(ref.Select, in.outer)
 		case ref.Name != nil:
 			name, columns = cmp.Or(name, lower(ref.Name.Name)), a.table(ref.Name, ref.Args, in)
+			if c, _ := in.definitionOf(ref.Name); c == nil {
+				a.sources.tables[ref] = a.conn.table(lower(ref.Name.Name))
+			}
 		default: // joins in parentheses
 			before := in.stars[""]
 			inner := &scope{outer: in.outer, columns: map[columnName]output{}, stars: map[string][]output{}}
@@ -384,10 +393,8 @@ var jsonColumns = strings.Fields("key value type atom id parent fullkey path")
 // table returns the columns of a table, a function or a query in WITH.
 func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (columns []output) {
 	word := lower(name.Name)
-	for s := in; s != nil && name.Schema == nil; s = s.outer {
-		if c := s.with[word]; c != nil {
-			return a.with(c, s)
-		}
+	if c, s := in.definitionOf(name); c != nil {
+		return a.with(c, s)
 	}
 	var first form
 	for _, e := range slices.Backward(args) {
@@ -429,35 +436,6 @@ func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (c
 	for i, name := range slices.Concat(jsonColumns, []string{"json", "root", "rowid"}) {
 		columns = append(columns, output{name: name, hidden: i >= len(jsonColumns), operand: operand{form: first.asItem()}})
 	}
-	return columns
-}
-
-// with returns the columns of a query in WITH. A recursive one reads the forms of the previous pass.
-func (a *analysis) with(c *ast.CTE, in *scope) []output {
-	if columns, known := a.defined[c]; known {
-		return columns
-	}
-	if _, open := a.open[c]; open {
-		a.open[c] = true
-		return a.assumed[c]
-	}
-	a.open[c] = false
-	columns := a.query(c.Select, in)
-	for i, name := range c.Columns[:min(len(c.Columns), len(columns))] {
-		columns[i].name = lower(name)
-	}
-	if recursive := a.open[c]; recursive {
-		assumed := make([]output, len(columns))
-		for i, column := range columns {
-			assumed[i] = output{name: column.name, operand: operand{defined: &definition{}}}
-			if a.assumed[c] != nil { // the first pass only finds the names
-				assumed[i].form = column.form
-			}
-		}
-		a.unsettled = a.unsettled || !slices.EqualFunc(assumed, a.assumed[c], func(x, y output) bool { return x.form == y.form })
-		a.assumed[c] = assumed
-	}
-	a.defined[c] = columns
 	return columns
 }
 

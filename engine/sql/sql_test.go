@@ -100,18 +100,15 @@ func TestNowIsTheGivenTime(t *testing.T) {
 	}
 }
 
-func TestArithmeticWithYearsGetsAWarning(t *testing.T) {
+func TestArithmeticWithYearsIsRefused(t *testing.T) {
 	g := numbers(t, 0)
-	for text, want := range map[string]int{
-		"date(t) - 7": 1, "date('now') - date(t)": 1, "avg(t)": 1, "sum(datetime(t))": 1, "cast(t as text) + 1": 1,
-		"date(t, '-7 days')": 0, "julianday('now') - julianday(t)": 0, "strftime('%Y', t) - 7": 0, "substr(date(t), 1, 4) + 1": 0,
+	for text, isRefused := range map[string]bool{
+		"date(t) - 7": true, "date('now') - date(t)": true, "avg(t)": true, "sum(datetime(t))": true, "cast(t as text) + 1": true, "iif(1, date(t), abs(1)) + 1": true,
+		"date(t, '-7 days')": false, "julianday('now') - julianday(t)": false, "strftime('%Y', t) - 7": false, "substr(date(t), 1, 4) + 1": false,
 	} {
-		for range 2 { // the second run finds the statement prepared
-			rows := must(g.pool.Query(g.view, &Request{Text: "select " + text + " from (select timestamp('2026-03-01') t)"}, Options{}))
-			if !rows.Next() || len(rows.Warnings()) != want {
-				t.Errorf("%s: got %q, %v; want %d warnings", text, rows.Warnings(), rows.Err(), want)
-			}
-			rows.Close()
+		got := g.answer("sql", "select "+text+" from (select timestamp('2026-03-01') t)")
+		if strings.Contains(got, "arithmetic would use only its year") != isRefused {
+			t.Errorf("%s gives %s", text, got)
 		}
 	}
 }

@@ -32,8 +32,15 @@ func tokens(text string) (list []token) {
 }
 
 // verb returns the word that says what a statement does. After WITH, that is the first word
-// behind the definitions.
+// behind the definitions. VALUES counts as a SELECT.
 func verb(list []token) string {
+	if word := firstWord(list); word != "values" {
+		return word
+	}
+	return "select"
+}
+
+func firstWord(list []token) string {
 	first := strings.ToLower(list[0].text)
 	if first != "with" {
 		return first

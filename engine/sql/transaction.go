@@ -69,9 +69,9 @@ const (
 )
 
 type transactionDocument struct {
-	ID         *string             `json:"id"`
-	Statements []statementDocument `json:"statements"`
-	Batches    *Batches            `json:"batches"`
+	ID         *string       `json:"id"`
+	Statements statementList `json:"statements"`
+	Batches    *Batches      `json:"batches"`
 
 	Ticket   string  `json:"ticket"`
 	Attempt  *string `json:"attempt"`
@@ -98,8 +98,8 @@ func parseGeneral(raw []byte) (*Transaction, error) {
 	switch n, b := len(doc.Statements), doc.Batches; {
 	case abandons && (n > 0 || *b != Batches{Abandon: b.Abandon}):
 		return nil, malformed(`/batches/abandon stands alone: send {"statements": [], "batches": {"abandon": "ID"}}`)
-	case n == 0 && !abandons, n > maxTransactionStatements:
-		return nil, malformed("/statements has %d items, and needs 1 to %d: %s", n, maxTransactionStatements, transactionForm)
+	case n == 0 && !abandons:
+		return nil, malformed("/statements has 0 items, and needs 1 to %d: %s", maxTransactionStatements, transactionForm)
 	case b != nil && !abandons && (n > 1 || doc.Statements[0].Expect != nil):
 		return nil, malformed("/batches takes one statement, without expect_changes, because a run isn't atomic")
 	case b != nil && (b.Rows < 0 || b.Rows > program.MaxBatchRows || b.Run < 0 || b.Rows > 0 && b.Run == 0):
@@ -132,6 +132,9 @@ func (doc *transactionDocument) function() (*Transaction, error) {
 func (doc *transactionDocument) transaction(f *Function) (*Transaction, error) {
 	if doc.ID != nil && *doc.ID == "" {
 		return nil, malformed("/id is empty: leave it out, or give it 1 to 255 printable characters")
+	}
+	if doc.Statements.params() > maxTransactionParams {
+		return nil, malformed("/statements have more than %d params in all: pass many rows as one, with select … from json_each(?)", maxTransactionParams)
 	}
 	tx := &Transaction{ID: *cmp.Or(doc.ID, new("")), Batches: doc.Batches, Function: f}
 	for i := range doc.Statements {

@@ -20,7 +20,7 @@ const unpaddedFunction = "unpadded uint"
 
 // paddedFunctions pass a value on, compare it, or read it as a number.
 var paddedFunctions = slices.Concat(sumFunctions, mathFunctions, strings.Fields(`coalesce ifnull if iif nullif min max count
-	first_value last_value nth_value lag lead likely unlikely likelihood typeof decimal div`))
+	first_value last_value nth_value lag lead likely unlikely likelihood typeof decimal div try`))
 
 // firstUnpadded has all digits by itself.
 const firstUnpadded uint64 = 1e19

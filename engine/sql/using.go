@@ -34,6 +34,7 @@ func (a *analysis) join(ref *ast.TableRef, columns []output, in *scope) (rest []
 			continue
 		}
 		p := pair{left: &in.stars[""][at], right: &right}
+		a.sources.joined[ref] = append(a.sources.joined[ref], [2]output{*p.left, right})
 		p.sides = a.compareColumns(*p.left, right)
 		pairs, needsOn = append(pairs, p), needsOn || p.sides != [2]string{"%s", "%s"} || p.left.merged+right.merged != ""
 	}

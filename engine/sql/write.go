@@ -152,7 +152,7 @@ func (w *writer) invalidAt(n ast.Node, format string, args ...any) error {
 func (w *writer) numberParams(tree ast.Node) (err error) {
 	ast.Walk(tree, func(n ast.Node) bool {
 		if p, ok := n.(*ast.BindParam); ok && (p.Number < 1 || p.Number > maxParams) {
-			err = invalid("a statement has at most %d parameters: pass many rows as one, with select … from json_each(?)", maxParams)
+			err = invalid("%s", tooManyParams)
 		} else if ok {
 			w.params = append(w.params, make([]string, max(0, p.Number-len(w.params)))...)
 			if p.Kind != ast.ParamAnon && w.params[p.Number-1] == "" {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,17 +21,21 @@ import (
 // with a modifier such as '+7200 seconds', and leaves the rest to SQLite.
 
 // zonedFunction takes the name of a date function, the statement's 'now', and the function's arguments.
-const zonedFunction = "zoned call"
+// checkedTimeFunction does too, and fails where that would return null for a time. Without a zone, its 'now' is null.
+const (
+	zonedFunction       = "zoned call"
+	checkedTimeFunction = "checked time"
+)
 
 // firstModifier has the position of the argument that follows the time.
 var firstModifier = map[string]int{"date": 1, "time": 1, "datetime": 1, "julianday": 1, "unixepoch": 1, "strftime": 2}
 
 var utc = new(zone.Rules)
 
-// dateCall checks the literal modifiers of a date function, and adapts it if it may name a zone.
-func (a *analysis) dateCall(e *ast.FuncCall, name string) {
+// dateCall checks the literal modifiers of a date function, and adapts it if it may name a zone or get no time.
+func (a *analysis) dateCall(e *ast.FuncCall, name string, args []operand) {
 	first, zoned := firstModifier[name], false
-	if first == 0 || len(e.Args) <= first {
+	if first == 0 || len(e.Args) < first {
 		return
 	}
 	for _, arg := range e.Args[first:] {
@@ -45,9 +50,16 @@ func (a *analysis) dateCall(e *ast.FuncCall, name string) {
 		}
 		zoned = true
 	}
+	function, now := zonedFunction, "null"
 	if zoned {
-		a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.Args[0].Pos()}}, fmt.Sprintf(` %q('%s', datetime(%s, 'subsec'), `, zonedFunction, name, nowCall))
+		now = "datetime(" + nowCall + ", 'subsec')"
 	}
+	if a.mustCheckTime(args[first-1]) {
+		function = checkedTimeFunction
+	} else if !zoned {
+		return
+	}
+	a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.Args[0].Pos()}}, fmt.Sprintf(` %q('%s', %s, `, function, name, now))
 }
 
 // zone returns the zone that a modifier names, or nil.
@@ -109,8 +121,17 @@ func (c *conn) builtIn(name string, args ...value.Value) (v value.Value, err err
 	return v, cmp.Or(s.Err(), s.Reset(), s.ClearBindings())
 }
 
-// zonedCall is the function behind zonedFunction.
-func (c *conn) zonedCall(ctx sqlite3.Context, args ...sqlite3.Value) {
+// zonedCall returns the function behind zonedFunction, or that behind checkedTimeFunction.
+func (c *conn) zonedCall(isChecked bool) sqlite3.ScalarFunction {
+	return func(ctx sqlite3.Context, args ...sqlite3.Value) {
+		v, err := c.callDateFunction(args, isChecked)
+		if !c.run.stops(ctx, translate(err)) {
+			setResult(ctx, lang.KNull, v)
+		}
+	}
+}
+
+func (c *conn) callDateFunction(args []sqlite3.Value, isChecked bool) (value.Value, error) {
 	name, list := args[0].Text(), make([]value.Value, len(args)-2)
 	for i, arg := range args[2:] {
 		if list[i] = valueOf(arg); !list[i].IsNull() && i >= firstModifier[name] || arg.Type() == sqlite3.BLOB {
@@ -118,11 +139,11 @@ func (c *conn) zonedCall(ctx sqlite3.Context, args ...sqlite3.Value) {
 		}
 	}
 	at := list[firstModifier[name]-1:]
-	if at[0].Kind() == value.String && strings.EqualFold(at[0].Str(), "now") {
+	if at[0].Kind() == value.String && strings.EqualFold(at[0].Str(), "now") && args[1].Type() != sqlite3.NULL {
 		at[0] = valueOf(args[1])
 	}
-	if c.run.stops(ctx, translate(c.replaceZones(at))) {
-		return
+	if err := c.replaceZones(at); err != nil {
+		return value.Value{}, err
 	}
 	v, err := c.builtIn(name, list...)
 	for _, modifier := range at[1:] {
@@ -130,9 +151,10 @@ func (c *conn) zonedCall(ctx sqlite3.Context, args ...sqlite3.Value) {
 			err = c.checkModifier(modifier.Str())
 		}
 	}
-	if !c.run.stops(ctx, translate(err)) {
-		setResult(ctx, lang.KNull, v)
+	if err == nil && isChecked && v.IsNull() && !slices.ContainsFunc(list, value.Value.IsNull) {
+		err = noTime(name, at[0])
 	}
+	return v, err
 }
 
 // replaceZones takes a time and its modifiers. Each zone moves the time from the clocks of the zone before it to its own.

@@ -92,8 +92,15 @@ func bareSQL(text string) string {
 	})
 }
 
-// sqlVerb returns the word that says what a statement does. It follows the tables of WITH.
+// sqlVerb returns the word that says what a statement does. It follows the tables of WITH. VALUES counts as a SELECT.
 func sqlVerb(words []string) string {
+	if word := firstSQLWord(words); word != "values" {
+		return word
+	}
+	return "select"
+}
+
+func firstSQLWord(words []string) string {
 	if len(words) > 0 && words[0] != "with" {
 		return words[0]
 	}

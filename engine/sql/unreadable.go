@@ -1,0 +1,138 @@
+package sql
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/value"
+)
+
+// Where SQLite needs a number, it reads the first digits of a text, or takes 0. Where it needs a time, it takes null.
+// In a strict statement both are errors, unless try() asks for null.
+
+const (
+	tryFunction = "try"
+	// numberFunction takes a value, the text of its expression, and a numberUse. Only adapted statements may call it.
+	numberFunction = "checked number"
+)
+
+// numberUse says what a statement needs of a number.
+type numberUse uint8
+
+const (
+	asInteger numberUse = 1 << iota
+	orNull              // it is within try()
+)
+
+// numberText matches what SQLite reads completely. Its group is the part that a cast to an integer reads.
+var numberText = regexp.MustCompile(`^\s*(?:([-+]?\d+)\.?\d*|[-+]?\.\d+)(?:[eE][-+]?\d+)?\s*$`)
+
+// try lets its argument be null instead of an error. What remains is a unary plus, which changes no value.
+func (a *analysis) try(e *ast.FuncCall, in *scope) form {
+	outside := a.withinTry
+	a.withinTry = true
+	f := a.expr(e.Args[0], in)
+	a.withinTry = outside
+	a.edits.replace(e.Name, " +")
+	return f.or(form{})
+}
+
+// needNumber checks an operand that may be text.
+func (a *analysis) needNumber(o operand, use numberUse) {
+	mayBeText := o.has(fromString|fromJSON|anyTime|fromTextLiteral|fromParam|fromList) && o.width() == 0
+	mayBeTooLarge := use&asInteger != 0 && o.has(fromUint)
+	if !a.conn.run.isStrict || o.has(fromDuration|fromDecimal) || !mayBeText && !mayBeTooLarge {
+		return
+	}
+	name := a.nameOf(o)
+	if a.withinTry {
+		use |= orNull
+	} else if l, ok := o.node.(*ast.Literal); ok && l.Kind == ast.LitString { // it is refused even if no row meets it
+		a.fail(checkNumber(l.Value, name, use))
+		return
+	}
+	a.wrap(o, " "+sqlite3.QuoteIdentifier(numberFunction)+"(", fmt.Sprintf(", %s, %d) ", sqlite3.Quote(name), use), true)
+}
+
+func checkNumber(text, name string, use numberUse) error {
+	parts := numberText.FindStringSubmatch(text)
+	if parts == nil {
+		return invalid("%s must be a number here, and %.40q is none: write try(…) around the cast or the calculation to get null, or || to join texts", name, text)
+	}
+	if use&asInteger == 0 {
+		return nil
+	}
+	_, err := strconv.ParseInt(parts[1], 10, 64)
+	if err != nil && parts[1] != "" || strings.ContainsAny(text, "eE") {
+		return invalid("%s must be an int here, and %.40q is none: write decimal(x), or %s", name, text, asDouble)
+	}
+	return nil
+}
+
+// checkedNumber is the function behind numberFunction.
+func (c *conn) checkedNumber(ctx sqlite3.Context, args ...sqlite3.Value) {
+	if args[0].Type() != sqlite3.TEXT {
+		ctx.ResultValue(args[0])
+		return
+	}
+	text, use := args[0].Text(), numberUse(args[2].Int())
+	if c.run.stops(ctx, c.run.charge(uint64(len(text)))) {
+		return
+	}
+	switch err := checkNumber(text, args[1].Text(), use); {
+	case err == nil:
+		ctx.ResultValue(args[0])
+	case use&orNull != 0:
+		ctx.ResultNull()
+	default:
+		c.run.stops(ctx, err)
+	}
+}
+
+// mustCheckTime reports whether a date function may get something that is no time.
+func (a *analysis) mustCheckTime(o operand) bool {
+	isNow := slices.ContainsFunc([]string{"now", "subsec", "subsecond"}, func(word string) bool { return isLiteral(o.node, word) })
+	return a.conn.run.isStrict && !a.withinTry && o.origin != 0 && !o.only(anyInstant) && !isNow
+}
+
+// noTime explains why a date function has returned null.
+func noTime(function string, time value.Value) error {
+	text := string(value.AppendText(nil, time))
+	return invalid("%s() has no result for %.40q: write a time like '2026-03-01 12:00:00', add 'unixepoch' for seconds, or write try(%[1]s(…)) to get null",
+		function, text)
+}
+
+// refuseNumbersBesideText checks the first operand of a comparison against the others. Without a column that converts
+// them, SQLite puts every number before every text. A string column makes them text, among which 10 comes before 9.
+func (a *analysis) refuseNumbersBesideText(ordered bool, list []operand) {
+	for i := 1; i < len(list); i++ {
+		a.refuseNumberBeside(list[0], list[i], ordered)
+		a.refuseNumberBeside(list[i], list[0], ordered)
+	}
+}
+
+func (a *analysis) refuseNumberBeside(text, other operand, ordered bool) {
+	const computedText = fromString | fromTimeText
+	isText := text.has(computedText) && text.only(computedText|fromTextLiteral) && text.width() == 0
+	_, isCast := text.node.(*ast.CastExpr)
+	convertsNumbers := text.column != "" || isCast
+	if !isText || convertsNumbers && !ordered {
+		return
+	}
+	convertsText := other.column != "" || other.includes(meansCast)
+	if p, isParam := other.node.(*ast.BindParam); isParam {
+		a.checks = append(a.checks, paramCheck{p.Number, a.number(conversion{name: a.nameOf(text), onlyText: true})})
+	} else if other.only(plainNumber) && !convertsText {
+		a.fail(numberBesideText(a.nameOf(text), a.nameOf(other)))
+	}
+}
+
+func numberBesideText(text, number string) error {
+	return invalid("%s is text, and %s is a number: write cast(%[1]s as real) to compare numbers, or give the other side as text", text, number)
+}
