@@ -45,6 +45,7 @@ func (f *restoreFlags) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&f.WithSettings, "with-settings", false, "fail if the original's settings and labels are unknown")
 	c.Flags().BoolVar(&f.DefaultSettings, "default-settings", false, "give it the default settings and no labels, instead of the original's")
 	c.Flags().BoolVar(&f.NoHistory, "no-history", false, "leave out the past: earlier revisions, deleted rows, ids, messages and drops")
+	c.Flags().BoolVar(&f.KeepSequences, "keep-sequences", false, keepSequencesHelp)
 }
 
 func (f *restoreFlags) check() error {
@@ -74,7 +75,7 @@ of that, as for lockstep group fork. The group keeps its settings and labels.
 
 --at restores the state at a revision or time within the recording. If you give several
 files, such as full backups and the logs between them, the command picks those it needs.
-The new group's revisions jump by a million, so that no old revision is reused. An
+The new group's revisions and sequences jump by a million, so that none is reused. An
 existing group is never changed, and an interrupted restore leaves nothing behind.
 
 Schedules, delayed calls, push consumers and the removal of expired files and messages

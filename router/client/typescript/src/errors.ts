@@ -83,7 +83,7 @@ function describe(problem: Problem): string {
     if (!detail.includes(error.detail)) lines.push(`  ${error.pointer}: ${error.detail}`);
     if (error.snippet) lines.push(error.snippet.replace(/^/gm, "      "));
   }
-  if (problem.outcome === "unknown" && problem.id) {
+  if (problem.outcome === "unknown" && problem.id && problem.code !== "id_used") {
     lines.push(`  It may have been applied. To find out, send it again under the id ${problem.id}.`);
   }
   return lines.join("\n");

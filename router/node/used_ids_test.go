@@ -1,0 +1,97 @@
+package node_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/router/api"
+)
+
+const onceSchema = `{
+	"tables": {"bills": {"key": ["nr"], "columns": {"nr": {"type": "int", "sequence": true}, "n": {"type": "int", "default": "0"}}}},
+	"topics": {"mail": {}},
+	"procedures": {"bill": {"steps": [{"insert": {"table": "bills", "row": {}, "as": "b"}}], "return": "b.nr"}},
+	"schedules": {"yearly": {"cron": "0 0 1 1 *", "call": "bill"}}}`
+
+func (m *member) createOnce(group, nodes string) {
+	m.must("POST", "/v1/groups", fmt.Sprintf(`{"name": %q, "nodes": [%s]}`, group, nodes))
+	m.must("PUT", "/v1/groups/"+group+"/schema", onceSchema)
+}
+
+func TestSlowALateRetryRunsOnNoRoute(t *testing.T) { simulate(t, testALateRetryRunsOnNoRoute) }
+
+func testALateRetryRunsOnNoRoute(t *testing.T) {
+	const group, bill = "/v1/groups/shop", `{"procedure": "bill"}`
+	m := cluster(t, 1, 0, fastTicks)[0]
+	m.createOnce("shop", `"n1"`)
+	m.createOnce("other", `"n1"`)
+	m.must("PUT", group+"/settings", `{"key_retention": "1m"}`)
+	requests := []struct{ id, path, body string }{
+		{"procedure", "/transactions", bill},
+		{"sql", "/execute", `{"statements": [{"sql": "insert into bills (nr) values (100)"}]}`},
+		{"across", "/transactions", `{"parts": [{"group": "shop", "procedure": "bill"}, {"group": "other", "procedure": "bill"}]}`},
+		{"operation", "/topics/mail", `{"value": 1}`},
+	}
+	send := func(id, path, body string) reply {
+		return m.send("POST", group+path, body, "Content-Type: application/json", "Idempotency-Key: "+id)
+	}
+	m.must("POST", group+"/topics/mail", `{"id": "m1", "value": 1}`)
+	m.refuses("POST", group+"/topics/mail", `{"id": "m1", "value": 2}`, 422, "idempotency_key_reused", "another message")
+	for _, r := range requests {
+		send(r.id, r.path, r.body).is(200)
+	}
+	for _, r := range requests {
+		m.answerHas("", group+"/transactions/"+r.id, `"code":"id_used"`)
+	}
+	rows := m.must("POST", group+"/sql", `{"sql": "select count(*) from bills"}`)
+	wantParts(t, rows, "[[3]]")
+
+	for _, r := range requests {
+		send(r.id, r.path, r.body).is(422, `"code":"id_used"`, `"outcome":"unknown"`, `"retryable":false`, "Nothing ran now")
+	}
+	send("procedure", "/transactions", `{"procedure": "gone"}`).is(422, `"code":"id_used"`)
+	m.send("POST", group+"/transactions", `{"id": "procedure", "procedure": "bill"}`+"\n", "Content-Type: application/x-ndjson").is(200, `"code":"id_used"`)
+	awaits(t, "the message's id has ended", func() bool {
+		_, text := m.as("", "POST", group+"/topics/mail", `{"id": "m1", "value": 1}`)
+		return strings.Contains(text, `"code":"id_used"`)
+	})
+	wantParts(t, m.must("POST", group+"/sql", `{"sql": "select count(*) from bills"}`), "[[3]]")
+	wantParts(t, m.must("POST", "/v1/groups/other/sql", `{"sql": "select count(*) from bills"}`), "[[1]]")
+	wantParts(t, m.must("POST", group+"/erasure", ""), `"keeps_id_hashes":true`)
+
+	wantParts(t, m.must("PUT", group+"/settings", `{"used_ids": "forget"}`), `"used_ids":"forget"`)
+	m.answerHas("", group+"/transactions/procedure", `"code":"unknown_transaction"`)
+	send("procedure", "/transactions", bill).is(200)
+}
+
+func TestSlowARecoveryRepeatsNothing(t *testing.T) { simulate(t, testARecoveryRepeatsNothing) }
+
+func testARecoveryRepeatsNothing(t *testing.T) {
+	nodes := three(t)
+	n1 := nodes[0]
+	cases := []struct{ group, choices, number, paused string }{
+		{"safe", "", `"result":1000002`, `"paused":true`},
+		{"chosen", `, "resume": true, "keep_sequences": true`, `"result":2}`, `"paused":false`},
+	}
+	for _, c := range cases {
+		n1.createOnce(c.group, `"n1", "n2", "n3"`)
+		n1.must("POST", "/v1/groups/"+c.group+"/transactions", `{"procedure": "bill"}`)
+		n1.must("GET", "/v1/groups/"+c.group+"/tables/bills/rows", "") // so n1 has it
+	}
+	n1.grant("", "app", "writer")
+	nodes[1].crash()
+	nodes[2].crash()
+	n1.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
+
+	plan := n1.plan("system")
+	n1.refuses("POST", "/v1/groups/system/recover", fmt.Sprintf(`{"token": %q}`, plan.Token), 422, "invalid", "--revive-access")
+	n1.recoverCatalog()
+	for _, c := range cases {
+		path := "/v1/groups/" + c.group
+		n1.answerHas("", path+"/recover", `"token"`)
+		n1.must("POST", path+"/recover", fmt.Sprintf(`{"token": %q%s}`, n1.plan(c.group).Token, c.choices))
+		wantParts(t, n1.must("POST", path+"/transactions", `{"procedure": "bill"}`), c.number)
+		wantParts(t, n1.must("GET", path+"/schedules", ""), c.paused)
+	}
+}
