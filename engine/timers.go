@@ -46,8 +46,15 @@ func timerSubject() subject {
 			}
 			return m.pauseTimers()
 		},
-		skipped:    (*Machine).pauseTimers, // the call would come again at once
-		dependants: callDependants,
+		skipped: (*Machine).pauseTimers, // the call would come again at once
+		dependants: func(v *View, next *program.Compiled, stop <-chan struct{}) ([]schema.Dependant, error) {
+			calls, err := callDependants(v, next, stop)
+			if err != nil {
+				return nil, err
+			}
+			rows, err := v.returningRows(next)
+			return append(calls, rows...), err
+		},
 	}
 }
 

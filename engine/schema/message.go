@@ -67,13 +67,13 @@ func (t *Topic) CompileFilter(env *lang.Env, src string) (*Filter, error) {
 	return &Filter{topic: t, expr: x}, nil
 }
 
-// Warnings say why the filter may skip messages that it is meant for.
-func (f *Filter) Warnings() []string {
+// Mistake says why the filter may skip messages that it is meant for. It is empty if it doesn't.
+func (f *Filter) Mistake() string {
 	if !f.expr.MissesDecimals() {
-		return nil
+		return ""
 	}
-	return []string{"the filter compares json with a number, which matches ints and doubles, but no decimal, because json holds that as text; " +
-		"if the value may be a decimal, write decimal(…) around the number, with quotes if it has a point"}
+	return "the filter compares json with a number, which matches ints and doubles, but no decimal, because json holds that as text; " +
+		"write decimal(…) around the number, with quotes if it has a point, and it matches all three"
 }
 
 // Matches evaluates the filter on a stored message. As in SQL, a message doesn't match if the

@@ -158,7 +158,7 @@ func TestAFilterIsWarnedOnlyOfDecimals(t *testing.T) {
 			t.Errorf("%s: got %t", message, matches)
 		}
 	}
-	if warnings := filter.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], "if the value may be a decimal") {
-		t.Errorf("got %q", warnings)
+	if mistake := filter.Mistake(); !strings.Contains(mistake, "write decimal(…) around the number") {
+		t.Errorf("got %q", mistake)
 	}
 }

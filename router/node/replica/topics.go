@@ -29,11 +29,11 @@ func (s *schemaCatalog) CheckFilter(t *schema.Topic, source string) error {
 	return err
 }
 
-func (s *schemaCatalog) FilterWarnings(t *schema.Topic, source string) []string {
+func (s *schemaCatalog) FilterMistake(t *schema.Topic, source string) string {
 	if f, err := s.compiled.Filter(t, source); err == nil {
-		return f.Warnings()
+		return f.Mistake()
 	}
-	return nil
+	return ""
 }
 
 func (s *schemaCatalog) CheckDiscard() error {

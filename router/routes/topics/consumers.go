@@ -30,7 +30,7 @@ type consumerSpec struct {
 
 // filterAdviser is a Catalog that finds likely mistakes in valid filters.
 type filterAdviser interface {
-	FilterWarnings(t *schema.Topic, source string) []string
+	FilterMistake(t *schema.Topic, source string) string
 }
 
 // consuming returns the right that a consumer's workers need.
@@ -113,22 +113,34 @@ func (t request) putConsumer() *api.Problem {
 		return p
 	}
 	config := topic.Config{Mode: spec.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
-	doubts, p := t.reviewFilter(spec.Filter)
+	warnings, p := t.reviewFilter(spec.Filter)
 	if p != nil {
 		return p
 	}
-	var warnings []string
 	return t.changeConsumer(func(c router.Catalog) (program.Typed, *api.Problem) {
 		declared, p := t.declared(c)
 		if p == nil && spec.Filter != "" {
 			if err := c.(Catalog).CheckFilter(declared, spec.Filter); err != nil {
 				p = api.Invalid("/filter", err.Error())
 			} else if adviser, ok := c.(filterAdviser); ok {
-				warnings = append(adviser.FilterWarnings(declared, spec.Filter), doubts...)
+				p = t.refuseSkipping(adviser, declared, spec.Filter)
 			}
 		}
 		return topic.PutConsumer(t.ref(), config, from), p
 	}, &warnings)
+}
+
+// refuseSkipping refuses a filter that may skip messages that it is meant for, unless the consumer has such a one already.
+func (t request) refuseSkipping(adviser filterAdviser, declared *schema.Topic, filter string) *api.Problem {
+	mistake := adviser.FilterMistake(declared, filter)
+	if mistake == "" {
+		return nil
+	}
+	stored, p := t.storedFilter()
+	if p != nil || stored != "" && adviser.FilterMistake(declared, stored) != "" {
+		return p
+	}
+	return api.Invalid("/filter", mistake)
 }
 
 // reviewFilter refuses a filter that means something else than it shows, unless the consumer already has it.

@@ -137,11 +137,14 @@ func (p *Plan) consumer(_ context.Context, c *Change) error {
 	if !review.Mistakes.None() {
 		return c.is.wrong("/filter", "%s", review.Mistakes.List()[0].Detail)
 	}
-	warnings, err := p.checkConsumer(c.is)
+	mistake, err := p.checkConsumer(c.is)
 	if err != nil {
 		return err
 	}
-	c.warn(append(warnings, review.Warnings()...)...)
+	if mistake != "" && stored == "" { // the node decides about a filter that replaces another
+		return c.is.wrong("/filter", "%s", mistake)
+	}
+	c.warn(review.Warnings()...)
 	editor := &consumerEditor{Consumer: p.cluster.cl.Topic(group, topic).Consumer(name), group: group, known: c.was, file: c.is}
 	c.send = func(ctx context.Context) ([]string, error) { return editor.store(ctx, cfg) }
 	if c.was != nil {
@@ -201,25 +204,25 @@ func (p *Plan) warnOfPauses() {
 }
 
 // checkConsumer returns what a node will say about a consumer once the schema has changed.
-func (p *Plan) checkConsumer(o *object) (warnings []string, err error) {
+func (p *Plan) checkConsumer(o *object) (mistake string, err error) {
 	group, topic, _ := o.consumer()
 	s, cfg := p.compiled(group), o.consumerConfig()
 	switch {
 	case p.planned(Ref{kindSchema, group}) == nil:
-		return nil, o.wrong("", "the group %s has no schema: add groups/%[1]s/schema.yaml", cmp.Or(o.series, group))
+		return "", o.wrong("", "the group %s has no schema: add groups/%[1]s/schema.yaml", cmp.Or(o.series, group))
 	case s == nil:
 	case s.Schema.Topic(topic) == nil:
-		return nil, o.wrong("", "the schema of %s has no topic %s: declare it under topics, or remove this file", group, topic)
+		return "", o.wrong("", "the schema of %s has no topic %s: declare it under topics, or remove this file", group, topic)
 	case cfg.DeadLetters == topic || cfg.DeadLetters != "" && s.Schema.Topic(cfg.DeadLetters) == nil:
-		return nil, o.wrong("/dead_letters", "name another topic of the schema of %s", group)
+		return "", o.wrong("/dead_letters", "name another topic of the schema of %s", group)
 	case cfg.Filter != "":
 		filter, err := s.Filter(s.Schema.Topic(topic), cfg.Filter)
 		if err != nil {
-			return nil, o.wrong("/filter", "%v", err)
+			return "", o.wrong("/filter", "%v", err)
 		}
-		return filter.Warnings(), nil
+		return filter.Mistake(), nil
 	}
-	return nil, nil
+	return "", nil
 }
 
 // start returns where a consumer begins or began.
