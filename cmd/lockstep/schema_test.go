@@ -102,7 +102,8 @@ func killAndContinueRun(t *testing.T, info dev.Info, cl *client.Client) {
 		ends(p, cli.ExitRefused, "stopped at row [2990]")
 	}
 	ends(start("by:=1", "--skip-failed"), cli.ExitDone, "skipped row [2990]")
-	ends(start("by:=1"), cli.ExitDone, "Nothing was changed")
+	ends(start("by:=1"), cli.ExitRefused, "Add --again")
+	ends(start("by:=1", "--keep-finished"), cli.ExitDone, "run 1 finished")
 	ends(start("by:=10", "--again"), cli.ExitRefused, "run 2 is unfinished: 2990 called")
 	ends(start("by:=100", "--restart", "--skip-failed"), cli.ExitDone, "2999 called, 1 skipped")
 	if got := must(t, "sql", "runs", server, "select count(*) from t where v = iif(id < 2990, 111, 101)"); !strings.Contains(got, "2999") {

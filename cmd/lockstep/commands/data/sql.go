@@ -67,8 +67,9 @@ ids ID.2, ID.3, …
 
 --write --batches runs one UPDATE or DELETE of any size in small transactions, and
 changes each row exactly once. It shows the count and a sample, and asks first. The run
-isn't atomic. Repeat the command to continue it after an interruption. A job that
-repeats a finished run needs --again. --abandon gives up a run that can't finish.
+isn't atomic. Repeat the command to continue it after an interruption. After a
+finished run it changes nothing, and exits with 1 if rows match. So a job that repeats
+needs --again. --abandon gives up a run that can't finish.
 
 -o csv streams a result of any length, and has no deadline unless you give --timeout.
 If the stream fails, the exit code is not 0 and the last line is not valid CSV.

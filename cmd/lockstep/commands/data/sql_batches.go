@@ -122,8 +122,7 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 		return fmt.Errorf("nothing was changed: run %d finished at %s, and 'now' meant its start; add --again to run the statement for the present time",
 			latest.Run, latest.Time.Format(time.RFC3339))
 	case continues && latest.Done:
-		fmt.Fprintln(b.Err, command.AlreadyFinished)
-		return b.report(latest)
+		return b.repeatFinished(ctx, latest)
 	case continues && latest.Abandoned:
 		return fmt.Errorf("nothing was changed: run %d was abandoned; %s", latest.Run, b.restart())
 	case continues:
@@ -148,6 +147,22 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 		}
 	}
 	return b.batches(ctx, rest, passed)
+}
+
+// repeatFinished changes nothing. It succeeds only if a new run would change nothing either.
+func (b *sqlBatches) repeatFinished(ctx context.Context, finished *client.OverProgress) error {
+	b.next.Run++
+	d, err := b.sample(ctx)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w\n%w", command.Unrepeated(finished, "rows may match now"), err)
+	case d.Batches == nil: // the new run would abort
+		return command.Unrepeated(finished, "rows may match now")
+	case d.Batches.Matches > 0:
+		return command.Unrepeated(finished, fmt.Sprintf("the statement matches %s of %s now", cli.Counted(d.Batches.Matches, "row"), cli.Plain(d.Batches.Table)))
+	}
+	fmt.Fprintln(b.Err, "Nothing was changed: the run had already finished, and no row matches.")
+	return b.report(finished)
 }
 
 // usesNow reports whether a statement means something else each time, so a finished run can't stand for a new one.
@@ -198,15 +213,20 @@ func (b *sqlBatches) restart() string {
 	return "--restart starts at the first row, and changes the " + cli.Counted(b.changed, "finished row") + " again if the statement still matches"
 }
 
-// preview shows what the rest of the run would do. It fails if that is certain to stop.
-func (b *sqlBatches) preview(ctx context.Context, continues bool) (*client.BatchPreview, error) {
+// sample tries the next few rows of the run, and counts the rest.
+func (b *sqlBatches) sample(ctx context.Context) (*client.DryRun, error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(b.timeout, previewTimeout))
 	defer cancel()
 	sample := b.next
 	sample.Rows = min(sampleRows, sample.Rows)
 	stop := b.LoggedProgress(func() string { return "counting the rows that match" }, func(line string) { fmt.Fprintln(b.Err, line) })
-	d, err := b.client.PreviewBatch(ctx, b.group, &sample)
-	stop()
+	defer stop()
+	return b.client.PreviewBatch(ctx, b.group, &sample)
+}
+
+// preview shows what the rest of the run would do. It fails if that is certain to stop.
+func (b *sqlBatches) preview(ctx context.Context, continues bool) (*client.BatchPreview, error) {
+	d, err := b.sample(ctx)
 	switch {
 	case err != nil:
 		return nil, err

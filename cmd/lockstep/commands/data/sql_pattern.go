@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -73,10 +72,11 @@ func (s *sqlRunner) runInEach(ctx context.Context, statement client.Statement) e
 	if err != nil {
 		return err // a node's document may not name the group
 	}
-	all := patternResult{Revisions: map[string]uint64{}, Columns: withGroupColumn(results[0].Columns), Rows: [][]json.RawMessage{}}
+	all := patternResult{Revisions: map[string]uint64{}, Rows: [][]json.RawMessage{}}
+	var columns joinedColumns
 	for i, r := range results {
 		group := s.matched[i]
-		if err := s.checkSameColumns(results[0].Columns, r.Columns, group); err != nil {
+		if err := columns.add(group, r.Columns, r.Rows); err != nil {
 			return err
 		}
 		all.Revisions[group] = r.Revision
@@ -85,6 +85,7 @@ func (s *sqlRunner) runInEach(ctx context.Context, statement client.Statement) e
 			all.Rows = append(all.Rows, withGroup(group, row))
 		}
 	}
+	all.Columns = withGroupColumn(columns.joined())
 	s.warn(all.Warnings)
 	return s.ShowValue(cli.Format(s.form), all, func(w io.Writer) error {
 		err := sqlResultTable(w, &client.SQLResult{Columns: all.Columns, Rows: all.Rows})
@@ -121,7 +122,7 @@ type joinedCSV struct {
 	*sqlRunner
 	w        *bufio.Writer
 	hasBegun bool
-	columns  []client.Column // of the first group
+	columns  joinedColumns
 	warned   []string
 }
 
@@ -156,10 +157,10 @@ func (out *joinedCSV) add(ctx context.Context, group string, statement client.St
 	out.warned = append(out.warned, warnings...)
 	shown := withGroupColumn(rows.Columns)
 	if !out.hasBegun {
-		out.hasBegun, out.columns = true, rows.Columns
+		out.hasBegun = true
 		_ = writeWhole(out.w, csvHead(shown, &out.guard))
 	}
-	if err := out.checkSameColumns(out.columns, rows.Columns, group); err != nil {
+	if err := out.columns.add(group, rows.Columns, nil); err != nil {
 		return err
 	}
 	for rows.Next() {
@@ -172,21 +173,6 @@ func (out *joinedCSV) add(ctx context.Context, group string, statement client.St
 
 func without(texts, known []string) []string {
 	return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(known, text) })
-}
-
-func (s *sqlRunner) checkSameColumns(first, other []client.Column, group string) error {
-	if slices.Equal(first, other) {
-		return nil
-	}
-	describe := func(columns []client.Column) string {
-		var parts []string
-		for _, c := range columns {
-			parts = append(parts, c.Name+" "+c.Type)
-		}
-		return strings.Join(parts, ", ")
-	}
-	const detail = "%s returns the columns (%s), but %s returns (%s): name those that all groups have, or give them one schema"
-	return &client.Problem{Code: "invalid", Detail: fmt.Sprintf(detail, s.matched[0], describe(first), group, describe(other))}
 }
 
 func withGroupColumn(columns []client.Column) []client.Column {

@@ -28,6 +28,8 @@ type sqlWrites struct {
 	id        string          // of the first transaction
 	open      *sqlTransaction // after BEGIN
 	completed int             // transactions, or dry runs
+
+	hasTriedWrites bool // a dry run has found rows to change
 }
 
 // sqlTransaction is what one request will send.
@@ -382,8 +384,12 @@ func (s *sqlRunner) writeResult(rows, counts io.Writer, statement string, r clie
 
 func (s *sqlRunner) dryRun(ctx context.Context, t *sqlTransaction) error {
 	w := &s.writes
-	if w.completed == 1 {
+	switch {
+	case w.hasTriedWrites && w.inShell:
 		s.warn([]string{"a dry run doesn't see the writes of earlier ones: put the statements between one BEGIN and COMMIT"})
+	case w.hasTriedWrites:
+		return errors.New("a dry run of this transaction wouldn't see the writes of earlier ones, so it could show other rows than would change: " +
+			"put all statements between one BEGIN and COMMIT, or try each by itself")
 	}
 	stop := s.Waiting("waiting for the answer")
 	d, err := s.client.DryRunSQL(ctx, s.group, t.statements, w.nextID())
@@ -392,6 +398,7 @@ func (s *sqlRunner) dryRun(ctx context.Context, t *sqlTransaction) error {
 		return s.failed(t, err)
 	}
 	w.completed++
+	w.hasTriedWrites = w.hasTriedWrites || len(d.Rows) > 0
 	err = showDryRun(ctx, s.App, s.client, cli.Format(s.form), s.group, d)
 	if i, ok := t.index(d.Step); ok && s.line > 0 {
 		s.line = t.lines[i]

@@ -36,7 +36,8 @@ param gets the row's column of the same name, unless you give it a value. The pa
 of the table's key can't be given.
 
 The group records the progress. Repeat the command to continue an interrupted run.
-After a finished run, the command changes nothing unless you add --again.
+After a finished run, the command changes nothing, and exits with 1 if the table has
+rows. --again starts a new run, and --keep-finished accepts the finished one.
 
 If a call aborts, the run stops at that row and names it.`,
 		Example: `  lockstep schema run shop move_address --over customers
@@ -49,7 +50,7 @@ If a call aborts, the run stops at that row and names it.`,
 	f := c.Flags()
 	f.StringVar(&r.batch.Table, "over", "", "call the procedure for the rows of `TABLE`")
 	r.run.AddFlags(f, 500, client.MaxOverRows, "whose call aborts")
-	f.BoolVar(&r.keepFinished, "keep-finished", false, "accept a finished run even if the procedure, its params or its tables have changed since")
+	f.BoolVar(&r.keepFinished, "keep-finished", false, "succeed if a run has finished, even if the procedure, its params or its tables have changed since")
 	return c
 }
 
@@ -91,7 +92,7 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 	case err != nil:
 		err = r.run.Stopped(r.batch.Run, err)
 	case !fresh && p.Done:
-		fmt.Fprintln(r.Err, command.AlreadyFinished)
+		err = r.repeatFinished(cmd.Context(), p)
 	case !fresh:
 		fmt.Fprintf(r.Err, "Continued after %d rows.\n", p.Called+p.Skipped)
 	case last.Called+last.Skipped == 0:
@@ -106,6 +107,22 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 		}
 	}
 	return err
+}
+
+// repeatFinished succeeds only if a new run would call nothing either.
+func (r *tableRun) repeatFinished(ctx context.Context, finished *client.OverProgress) error {
+	const accept = "A script that only needs a finished run gives --keep-finished"
+	ctx, cancel := context.WithTimeout(ctx, r.conn.Timeout)
+	defer cancel()
+	page, err := r.cl.Rows(ctx, r.group, r.batch.Table, client.PageOptions{Limit: 1})
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w. %s\n%w", command.Unrepeated(finished, "the table may have rows"), accept, err)
+	case len(page.Rows) > 0:
+		return fmt.Errorf("%w. %s", command.Unrepeated(finished, "the table has rows"), accept)
+	}
+	fmt.Fprintln(r.Err, "Nothing was changed: the run had already finished, and the table is empty.")
+	return nil
 }
 
 func (r *tableRun) send(ctx context.Context) (*client.OverProgress, error) {

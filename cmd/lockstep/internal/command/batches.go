@@ -17,8 +17,12 @@ import (
 // runLogEvery is the time between progress lines if standard error is no terminal.
 const runLogEvery = 10 * time.Second
 
-// AlreadyFinished tells the user why a command has run no row.
-const AlreadyFinished = "Nothing was changed: the run had already finished. Add --again to start a new one."
+// Unrepeated is the error of a command that has left rows alone because its run had finished. A job that is meant
+// to repeat must not take that for success. waiting says which rows a new run would find.
+func Unrepeated(finished *client.OverProgress, waiting string) error {
+	return fmt.Errorf("nothing was changed: run %d finished at %s, and %s\nAdd --again to start a new run, which also takes the rows that the last one has handled",
+		finished.Run, finished.Time.Format(time.RFC3339), waiting)
+}
 
 // Batches has the flags of a command that goes through a table in batches, whose cursor the group records.
 type Batches struct {
