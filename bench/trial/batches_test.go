@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,9 +64,12 @@ func TestSlowBatchesChangeEachRowOnce(t *testing.T) {
 	for kill := range batchKills {
 		b.interrupt(b.update("m", size), kill)
 	}
-	for range 2 { // the second time, it must change nothing
-		_, err := timed(b.update("m"))
-		b.must(err)
+	// On a very busy machine, an interrupted command may have finished the run.
+	if said, err := b.update("m").CombinedOutput(); err != nil && !bytes.Contains(said, []byte("Add --again")) {
+		t.Fatalf("%v: %s", err, said)
+	}
+	if said, err := b.update("m").CombinedOutput(); err == nil || !bytes.Contains(said, []byte("Add --again")) {
+		t.Fatalf("a repetition must fail, and change nothing: %v: %s", err, said)
 	}
 	count := 0
 	b.must(cluster.EachRow(ctx, c, c.Group, "counters", func(r struct{ ID, N, M int }) {
@@ -150,7 +154,7 @@ func (b batchTrial) interrupt(cmd *exec.Cmd, kill int) {
 			}
 			return err
 		})
-		if err != nil && (cmd.ProcessState == nil || !cmd.ProcessState.Success()) {
+		if err != nil && (cmd.ProcessState == nil || !cmd.ProcessState.Success() && !strings.Contains(said.String(), "Add --again")) {
 			b.Fatal(err, context.Cause(ctx))
 		}
 	}
