@@ -103,6 +103,42 @@ func TestPartsGetNoFreeGuess(t *testing.T) {
 	}
 }
 
+func TestAPartUndoesAGuessOnlyIfItsProcedureAllowsThat(t *testing.T) {
+	const more = `
+  bump: {steps: [{update: {table: pins, key: [1], set: {failed: row.failed + 1}}}]}
+  meant: {parts: true, params: {pin: int}, steps: [{call: {procedure: check, params: {pin: params.pin}, as: ok}}], return: ok}`
+	for _, c := range []struct {
+		format                   uint32
+		by, read, document, want string
+	}{
+		{engine.FormatSafety, "ann", "notes", directGuess, "forbidden"},
+		{engine.FormatSafety, "ann", "{table: pins, when: row.id == 2}", directGuess, "forbidden"},
+		{engine.FormatSafety, "ann", "notes", `{"procedure": "login", "params": {"pin": 1}}`, "forbidden"},
+		{engine.FormatSafety, "ann", "notes", `{"steps": [` + wrongGuess + `], "return": "ok"}`, "forbidden"},
+		{engine.FormatSafety, "ann", "notes", `{"procedure": "bump"}`, "forbidden"},
+		{engine.FormatSafety, "ann", "notes", `{"procedure": "meant", "params": {"pin": 1}}`, "ok"},
+		{engine.FormatSafety, "ann", "notes", `{"procedure": "look"}`, "ok"},
+		{engine.FormatSafety, "ann", "pins", `{"procedure": "note", "params": {"id": 1}}`, "ok"},
+		{engine.FormatSafety, "ann", "pins", directGuess, "ok"},
+		{engine.FormatSafety, "root", "notes", directGuess, "ok"},
+		{engine.FormatTenants, "ann", "notes", directGuess, "ok"},
+	} {
+		for _, held := range []bool{false, true} {
+			l := withPin(newLab(t, c.format, pinsSchema+more))
+			l.grant("ann", "call: [{procedure: check, when: 'true'}, login, look, note, bump, meant]\nread: ["+c.read+"]")
+			var v outcome.Reply
+			if held {
+				_, v = l.hold(c.by, c.document)
+			} else {
+				v = l.conclude(c.by, c.document)
+			}
+			if said(v) != c.want || c.want != "ok" && !strings.Contains(v.Outcome.Message, "parts: true") {
+				t.Errorf("%v, held %t: %s %s", c, held, said(v), v.Outcome.Message)
+			}
+		}
+	}
+}
+
 func TestNoPartOutlastsTheSchemaThatAllowedIt(t *testing.T) {
 	l := withPin(newLab(t, engine.FormatGuards, pinsSchema))
 	attempt, v := l.hold("root", directGuess)

@@ -121,6 +121,11 @@ func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, no
 		return result, partAbort(program.CodeInvalid, "the procedure %s has parts: false, so no part may run it, not even through a call: "+
 			"its result could be seen and then undone; send it as a transaction of its own", prog.NoPart), nil
 	}
+	if by := e.callers.askerOf(it, judgedAt); by.judge != nil {
+		if abort := by.judge.AdmitPart(by.Who, judgedAt, prog); abort != nil {
+			return result, abort, nil
+		}
+	}
 	overhead := e.meter.Used + sourceCost*uint64(len(it.Source))
 	e.prepare(b, it, prog, params, nowMillis)
 	result, abort, err = e.runFor(it, prog, judgedAt)

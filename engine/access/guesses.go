@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -42,6 +43,31 @@ func (j *Judge) unreadBy(list []*rights, p *program.Program) (step, table string
 		}
 	}
 	return "", ""
+}
+
+// AdmitPart refuses a part with which a caller could learn what a procedure finds in hidden rows, and then undo
+// its writes. Unlike a caller's own steps, a part can always be undone, so only the procedure's author can permit that.
+func (j *Judge) AdmitPart(who Who, nowMillis int64, part *program.Program) *program.Abort {
+	if j.language < lang.SafetyVersion || j.Free(who, nowMillis) {
+		return nil
+	}
+	procedures := []*program.Program{part}
+	if part.Name == "" {
+		procedures = nil
+		for _, call := range part.Calls() {
+			procedures = append(procedures, call.Procedure)
+		}
+	}
+	list := j.rightsAt(who, nowMillis)
+	seesHidden := func(use program.Use) bool { return use.Sees && gateOf(list, use.Table).hides() }
+	for _, p := range procedures {
+		mayCall := callExtent(list, p) != Never // or else Admit has the better answer
+		if mayCall && !p.ReadOnly && slices.ContainsFunc(p.Uses(), seesHidden) && !j.schema.AllowsParts(p) {
+			return refuse(Step, who.Name+" could see what "+p.Name+" finds in rows that it may not read, and then undo its writes; "+
+				"send it as a transaction of its own, or give the procedure parts: true if it counts no wrong guesses")
+		}
+	}
+	return nil
 }
 
 func readsAll(list []*rights) bool {

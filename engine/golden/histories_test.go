@@ -56,6 +56,7 @@ var histories = []history{
 	{"conditions", makeConditions},
 	{"tenants", makeTenants},
 	{"shared-calls", makeSharedCalls},
+	{"guessing-parts", makeGuessingParts},
 	{"restored-calls", makeRestoredCalls},
 	{"forgotten-calls", makeForgottenCalls},
 	{"losses", makeLosses},

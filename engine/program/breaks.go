@@ -3,6 +3,7 @@ package program
 import (
 	"strings"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 )
@@ -104,6 +105,9 @@ func (l *breakList) procedures(old, next *Compiled) {
 		}
 		if is.NoPart != "" && was.NoPart == "" {
 			l.add(place, "it can no longer run as a part, because %s has parts: false", is.NoPart)
+		}
+		if is.NoPart == "" && next.Language >= lang.SafetyVersion && old.AllowsParts(was) && !next.AllowsParts(is) {
+			l.add(place, "without parts: true, a caller that may not read its rows can no longer run it as a part")
 		}
 		if !is.ResultType.Provides(was.ResultType) {
 			l.add(place, "the result changes from %s to %s", before[i].Result, after[j].Result)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 )
 
 // Use is the access of one step to a table, a topic or a file. Permissions to
@@ -16,6 +17,7 @@ type Use struct {
 	// Deletes is the table if the step deletes a row. That can also change its Cascades.
 	Deletes *schema.Table
 	Called  bool // by a procedure that the step calls
+	Sees    bool // the step gets values that the table has stored
 	Numbers bool // the step itself gives a value to a sequence
 
 	Right    TopicRight
@@ -83,7 +85,7 @@ func (p *Program) Uses() []Use { return p.uses }
 func usesOf(list []step, into []Use) []Use {
 	add := func(at string, t *schema.Table, writes bool) {
 		if t != nil {
-			into = append(into, Use{Step: at, Table: t.Name, Writes: writes})
+			into = append(into, Use{Step: at, Table: t.Name, Writes: writes, Sees: !writes})
 		}
 	}
 	write := func(at string, t *schema.Table, gives func(column int) bool) {
@@ -105,9 +107,14 @@ func usesOf(list []step, into []Use) []Use {
 			write(s.at, s.table, func(c int) bool {
 				return s.upsert && s.table.IsKey(c) || slices.ContainsFunc(s.set, func(a assignment) bool { return a.column == c })
 			})
+			if s.table != nil {
+				into[len(into)-1].Sees = true // as row
+			}
 		case *deleteStep:
-			if add(s.at, s.table, true); s.table != nil {
+			add(s.at, s.table, true)
+			if s.table != nil {
 				into[len(into)-1].Deletes = s.table
+				into[len(into)-1].Sees = s.as != noSlot
 			}
 		case *emitStep:
 			use := Use{Step: s.at, Topic: s.topic, Writes: true}
@@ -148,6 +155,11 @@ func anyScans(list []step, t *schema.Table) bool {
 		}
 		return false
 	})
+}
+
+// AllowsParts reports whether a procedure says parts: true. Its author then accepts that a caller undoes its writes.
+func (c *Compiled) AllowsParts(p *Program) bool {
+	return c.Doc.Cursor(new(tree.Problems)).Field("procedures").Field(p.Name).Field("parts").Flag()
 }
 
 // Reading returns a program that only reads a table. Permissions for reads of rows

@@ -65,7 +65,7 @@ procedure:
     steps: {is: steps, doc: "Instead of body: the steps as a list."}
     return: {is: expr, doc: "An expression for the result."}
     private: {type: boolean, doc: "Only the schema's own steps and schedules can call it. Language 7."}
-    parts: {type: boolean, doc: "With false, no part of a transaction across groups can run it, so nobody sees its result and then aborts. Language 7."}
+    parts: {type: boolean, doc: "With false, no part of a transaction across groups can run it, so nobody sees its result and then aborts. With true, even a caller that may not read its rows can. Language 7."}
     renamed_from: *renamed
 
 function:
