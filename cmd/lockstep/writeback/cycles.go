@@ -88,10 +88,14 @@ func (j *job) writeCycle(ctx context.Context, rows []orphan) error {
 			continue
 		}
 		why := *p
-		why.Detail = fmt.Sprintf("it is one of %d rows that refer to each other: %s", len(rows), p.Detail)
+		why.Detail = inCycle(len(rows), p.Detail)
 		o.of.refuse(o.write, &why)
 	}
 	return nil
+}
+
+func inCycle(rows int, detail string) string {
+	return fmt.Sprintf("it is one of %d rows that refer to each other: %s", rows, detail)
 }
 
 // cycleTransaction inserts the rows with stand-ins, and then gives them their values.

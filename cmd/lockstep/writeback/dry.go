@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/router/client"
@@ -116,15 +117,21 @@ func (j *job) tryOrphans(ctx context.Context, rows []orphan) error {
 	own := missing(rows)
 	for _, o := range rows {
 		_, t := o.rules()
-		for _, r := range t.References {
+		for _, name := range slices.Sorted(maps.Keys(t.References)) { // the order in which the target checks them
+			r := t.References[name]
 			parent, identity := j.targets[r.Table], o.identity(r.Table, r.Columns)
 			key := link{parent, o.of.table.inSource(r.Columns)}.key(o.write.Values)
 			if _, among := own[identity]; among || key == nil || j.unwritten[identity] {
 				continue
 			}
-			if found, err := (&tableJob{job: j, table: parent}).find(ctx, j.Target, []row{key}, "", client.QueryOptions{}); err != nil || len(found[0]) == 0 {
+			found, err := (&tableJob{job: j, table: parent}).find(ctx, j.Target, []row{key}, "", client.QueryOptions{})
+			if err != nil {
 				j.orphans = append(j.orphans, rows...)
 				return err
+			}
+			if len(found[0]) == 0 {
+				j.keepOrphans(rows, o.lacksParent(name))
+				return nil
 			}
 		}
 	}
@@ -132,4 +139,27 @@ func (j *job) tryOrphans(ctx context.Context, rows []orphan) error {
 		o.of.recordWritten(o.write)
 	}
 	return nil
+}
+
+// keepOrphans gives rows the reason that the real run would give. The target's own may name a parent that
+// is missing only because a dry run writes nothing.
+func (j *job) keepOrphans(rows []orphan, detail string) {
+	if len(rows) > 1 {
+		detail = inCycle(len(rows), detail)
+	}
+	for _, o := range rows {
+		o.reason = program.CodeReferenceViolation + ": " + detail
+		j.orphans = append(j.orphans, o)
+	}
+}
+
+// lacksParent says that one of the row's references leads nowhere.
+func (o orphan) lacksParent(reference string) string {
+	name, t := o.rules()
+	r := t.References[reference]
+	var values []string
+	for i, column := range o.of.table.inSource(r.Columns) {
+		values = append(values, fmt.Sprintf("%s = %.100s", r.Columns[i], o.write.Values[column]))
+	}
+	return fmt.Sprintf("%s.%s refers to a row that is not in %s; the row has %s", name, reference, r.Table, strings.Join(values, ", "))
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/engine/lang"
 	"lockstep/router/client"
 	"lockstep/router/columntype"
 	"lockstep/router/outline"
@@ -116,6 +117,9 @@ func (j *tableJob) countStep(via *reference, as string) object {
 		prefix = append(prefix, key[slices.Index(via.Columns, column)])
 	}
 	scan := object{"table": via.child.name, "prefix": prefix, "count": true, "limit": maxCounted, "as": as}
+	if j.language >= lang.SafetyVersion {
+		scan["partial"] = true
+	}
 	if via.index != "" {
 		scan["index"] = via.index
 	}
@@ -155,4 +159,16 @@ func (j *tableJob) countChildren(ctx context.Context, rows []*extra) ([][]int, e
 		return nil, fmt.Errorf("unexpected answer to a query: %.100s", answer.Result)
 	}
 	return counts, nil
+}
+
+// readLanguage finds the target's version of the language, because earlier ones know no partial scans.
+func (j *job) readLanguage(ctx context.Context) error {
+	s, err := j.client.TypedSchema(ctx, j.Target)
+	if err != nil {
+		return fmt.Errorf("reading the schema of %s: %w", j.Target, err)
+	}
+	var doc struct{ Derived struct{ Language uint32 } }
+	err = json.Unmarshal(s.Document, &doc)
+	j.language = doc.Derived.Language
+	return err
 }

@@ -21,6 +21,7 @@ const pageRows = 250
 // Client has the methods of [client.Client] that this package uses.
 type Client interface {
 	Schema(ctx context.Context, group string) (*client.Schema, error)
+	TypedSchema(ctx context.Context, group string) (*client.Schema, error)
 	Rows(ctx context.Context, group, table string, o client.PageOptions) (*client.Page, error)
 	QueryWith(ctx context.Context, group string, doc []byte, o client.QueryOptions) (*client.Result, error)
 	Transact(ctx context.Context, group string, doc []byte, id string) (*client.Outcome, error)
@@ -58,6 +59,7 @@ type job struct {
 
 	source      *group
 	rules       *outline.Schema // of the target
+	language    uint32          // likewise
 	orphans     []orphan
 	orphanBytes int
 

@@ -44,6 +44,9 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := j.readLanguage(ctx); err != nil {
+		return nil, err
+	}
 	j.source = ours
 	source, target := ours.Tables, theirs.Tables
 	j.rules, j.targets, j.shared = theirs.rules, target, origin.Shared(ours.side.Origin, theirs.side.Origin)
