@@ -46,8 +46,8 @@ procedures:
       get accounts[params.to] as dst
       require src.balance >= params.amount else insufficient_funds
       update accounts[params.from] set balance = row.balance - params.amount
-      update accounts[params.to] set balance = row.balance + params.amount
-      return {'from': src.balance - params.amount, 'to': dst.balance + params.amount}
+      update accounts[params.to] set balance = row.balance + params.amount as paid
+      return {'from': src.id == dst.id ? paid.balance : src.balance - params.amount, 'to': paid.balance}
 
   # Opens an account with an initial balance.
   open:

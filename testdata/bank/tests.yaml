@@ -18,6 +18,12 @@ tests:
         - {id: alice, balance: 70}
         - {id: bob, balance: 80}
 
+  - name: a transfer within one account returns its one balance
+    transactions:
+      - procedure: transfer
+        params: {from: alice, to: alice, amount: 30}
+        expect: {result: {from: 100, to: 100}}
+
   - name: a transfer that can't be paid changes nothing
     transactions:
       - procedure: transfer
