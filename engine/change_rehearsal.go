@@ -133,6 +133,7 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 	if r.Dependants, err = v.dependants(next, stop); err != nil {
 		return err
 	}
+	planSafetySwitch(r, v.compiled.Language)
 	if len(r.Plan.Revalued) > 0 {
 		v.planOldSchedules(r)
 	}

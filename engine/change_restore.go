@@ -138,14 +138,17 @@ func (v *View) RehearseRestore(request entry.Restore, env *lang.Env, stop <-chan
 	}
 	r.Changed = true
 	r.Err = v.plan(&r, next, stop)
+	comesBack := func(how string) {
+		r.Dependants = append(r.Dependants, schema.Dependant{Kind: schema.OnColumn, Name: request.Name, Detail: request.Name + ": it comes back " + how})
+	}
 	if found.LosesChecks(next.Schema) {
-		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without the checks whose functions or time zones have changed since the drop; apply your schema file to verify and add them")
+		comesBack("without the checks whose functions or time zones have changed since the drop; apply your schema file to verify and add them")
 	}
 	if missed := found.missedConversions(v.compiled.Schema); missed != nil {
-		r.Plan.Warn(request.Name, "it comes back with its values from before the conversion of %.300s; check that they still fit", strings.Join(missed, ", "))
+		comesBack(fmt.Sprintf("with its values from before the conversion of %.300s; check that they still fit", strings.Join(missed, ", ")))
 	}
 	if found.HasReferences() {
-		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without its references, because their targets may be gone; apply your schema file to check and add them")
+		comesBack("without its references, because their targets may be gone; apply your schema file to check and add them")
 	}
 	return r
 }

@@ -98,8 +98,10 @@ func (s *integrityScript) command(d *datadriven.TestData) {
 		s.wait(1)
 	case "undrop", "purge":
 		r := entry.Restore{Name: arg, Purge: d.Cmd == "purge"}
-		if plan := s.view().RehearseRestore(r, s.machine.Compiled().Env(), nil).Plan; !r.Purge && plan.Warnings != nil {
-			s.say("%s", plan.Warnings)
+		for _, broken := range s.view().RehearseRestore(r, s.machine.Compiled().Env(), nil).Dependants {
+			if !r.Purge && broken.Kind == schema.OnColumn {
+				s.say("[%s]", broken.Detail)
+			}
 		}
 		s.report(s.log(entry.Encode(&entry.Schema{Origin: s.origin(), TimeMillis: s.millis, Restore: r})))
 	case "restart":

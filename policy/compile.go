@@ -47,6 +47,7 @@ type Policy struct {
 	Warnings []string
 
 	written *tree.Node // the document, for its review
+	misread []misreading
 	scopes  *scopes
 	groups  *expression
 	require []*expression
@@ -70,6 +71,7 @@ type expression struct {
 	*lang.Expr
 	outline lang.Outline
 	survey  lang.Survey
+	at      tree.Cursor
 }
 
 // Read parses and compiles a document.
@@ -126,13 +128,20 @@ func (c *Compiler) Compile(d *Document) (*Policy, []Problem) {
 	}
 	p.noteReads()
 	p.noteFields()
-	p.warnOfExpressions(c.env)
+	p.noteMisreadings(c.env)
+	p.warnOfClamping()
 	return p, nil
 }
 
 // Mistakes returns the text that means something else than it shows. A policy compiles with it, but must
 // not be stored with it. stored is the document that the policy replaces, or empty; its mistakes may stay.
-func (p *Policy) Mistakes(stored string) []Problem { return p.review(stored).Mistakes.List() }
+func (p *Policy) Mistakes(stored string) []Problem {
+	r := p.review(stored)
+	for _, m := range p.misread {
+		r.Add(m.at, m.detail)
+	}
+	return r.Mistakes.List()
+}
 
 func (p *Policy) review(stored string) *body.Review {
 	r := &body.Review{Stored: []byte(stored)}
@@ -220,7 +229,7 @@ func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, num
 	if len(outline.Reads) == 0 {
 		constant(at, x, number)
 	}
-	return &expression{Expr: x, outline: outline, survey: c.env.Survey(src)}
+	return &expression{Expr: x, outline: outline, survey: c.env.Survey(src), at: at}
 }
 
 // constant refuses an expression that reads no variable and so can't distinguish candidates.

@@ -49,9 +49,17 @@ func taskWarning(pattern string) string {
 	if why := neverMatches(pattern); why != "" || isGlob(pattern) {
 		return why
 	}
+	if name := BuiltinTaskLike(pattern); name != "" {
+		return fmt.Sprintf("it applies only to an application's task named %s; the built-in task is %s", pattern, name)
+	}
+	return ""
+}
+
+// BuiltinTaskLike returns the built-in task that a name may be a typo of, or "".
+func BuiltinTaskLike(task string) string {
 	for _, name := range []string{TaskPrimary, TaskReader, TaskBackup, TaskVerify, TaskCopy} {
-		if pattern != name && oneTypo(pattern, name) {
-			return fmt.Sprintf("it applies only to an application's task named %s; the built-in task is %s", pattern, name)
+		if task != name && !isGlob(task) && oneTypo(task, name) {
+			return name
 		}
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
 
@@ -28,23 +29,37 @@ func (p *Policy) expressions() []*expression {
 	return all
 }
 
-// warnOfExpressions notes expressions that are correct, but don't do what they seem to.
-func (p *Policy) warnOfExpressions(env *lang.Env) {
-	warn := func(w string) {
-		if w != "" && !slices.Contains(p.Warnings, w) {
-			p.Warnings = append(p.Warnings, w)
-		}
-	}
+// misreading is an expression that is correct, but doesn't do what it seems to.
+type misreading struct {
+	at     tree.Cursor
+	detail string
+}
+
+// noteMisreadings finds those for Mistakes. A stored policy keeps them, so they are its warnings too.
+func (p *Policy) noteMisreadings(env *lang.Env) {
 	for _, x := range p.expressions() {
+		var found []string
 		for _, operands := range x.survey.Orders {
-			warn(textOrderWarning(operands[0], operands[1]))
-			warn(percentWarning(operands[0], operands[1]))
-			warn(versionWarning(operands[0], operands[1]))
+			a, b := operands[0], operands[1]
+			found = append(found, textOrderMistake(a, b), percentMistake(a, b), versionMistake(a, b))
 		}
 		for _, src := range x.survey.Conversions {
-			warn(conversionWarning(env, src))
+			found = append(found, conversionMistake(env, src))
+		}
+		for _, detail := range found {
+			if detail == "" {
+				continue
+			}
+			p.misread = append(p.misread, misreading{x.at, detail})
+			if !slices.Contains(p.Warnings, detail) {
+				p.Warnings = append(p.Warnings, detail)
+			}
 		}
 	}
+}
+
+// warnOfClamping notes the preferences that tell no typical nodes apart.
+func (p *Policy) warnOfClamping() {
 	for i, x := range p.prefer {
 		if example, clamped := p.isAlwaysClamped(x); clamped {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("a preference counts from 0 to 1, but %s has values such as %s%s, which all count as 0 or 1: "+
@@ -71,8 +86,8 @@ func labelOf(path string) string {
 
 func isText(o lang.Operand) bool { return o.Path == "node.version" || labelOf(o.Path) != "" }
 
-// textOrderWarning warns if a label or a version is ordered as text, where '4' comes after '16'.
-func textOrderWarning(a, b lang.Operand) string {
+// textOrderMistake explains the mistake if a label or a version is ordered as text, where '4' comes after '16'.
+func textOrderMistake(a, b lang.Operand) string {
 	if !isText(a) {
 		a, b = b, a
 	}
@@ -88,13 +103,14 @@ func textOrderWarning(a, b lang.Operand) string {
 	case isVersion:
 		return fmt.Sprintf("%s is compared as text, where '0.9' comes after '0.10': write version(...) around both sides", operand)
 	case isNumber, isText(b):
-		return fmt.Sprintf("%s is compared as text, where '4' comes after '16': compare double(%[1]s) with a number, or use version(...)", operand)
+		return fmt.Sprintf("%s is compared as text, where '4' comes after '16': "+
+			"compare double(%[1]s) with a number, or use version(...), or string(%[1]s) if you mean the order of text", operand)
 	}
 	return ""
 }
 
-// percentWarning warns if a share is compared with a percentage.
-func percentWarning(a, b lang.Operand) string {
+// percentMistake explains the mistake if a share is compared with a percentage.
+func percentMistake(a, b lang.Operand) string {
 	if a.Path == "" {
 		a, b = b, a
 	}
@@ -105,8 +121,8 @@ func percentWarning(a, b lang.Operand) string {
 	return fmt.Sprintf("%s is a share from 0 to 1, but is compared with %g: write %g for %[2]g%%", a.Path, b.Number, b.Number/100)
 }
 
-// versionWarning warns if a version is compared with a number, which any version exceeds.
-func versionWarning(a, b lang.Operand) string {
+// versionMistake explains the mistake if a version is compared with a number, which any version exceeds.
+func versionMistake(a, b lang.Operand) string {
 	if a.Function != versionFunction {
 		a, b = b, a
 	}
@@ -131,8 +147,8 @@ func mixedOrderHint(s lang.Survey) string {
 	return ""
 }
 
-// conversionWarning warns of a call with a literal text that fails. It is no error, because stored policies must compile.
-func conversionWarning(env *lang.Env, src string) string {
+// conversionMistake finds a call with a literal text that fails. The compiler accepts it, because stored policies must compile.
+func conversionMistake(env *lang.Env, src string) string {
 	x, problem := env.Compile(src, lang.NewScope(lang.TxNone), nil)
 	if problem != nil {
 		return ""
@@ -214,24 +230,24 @@ func typicalInputs(s lang.Survey) (inputs []*Input) {
 	return inputs
 }
 
-// Displacements warns of each require that is lost because only one policy decides: the named one
+// Displacements names each require that is lost because only one policy decides: the named one
 // precedes its policy, or the other way round. groups are those that exist. Without them, two different
-// conditions on groups are taken to mean different groups.
-func (s *Set) Displacements(name string, groups []Group) (warnings []string) {
+// conditions on groups are taken to mean different groups. An empty name stands for all policies.
+func (s *Set) Displacements(name string, groups []Group) (found []string) {
 	list := s.Policies()
 	for i, winner := range list {
 		for _, loser := range list[i+1:] {
-			isNamed := winner.Name == name || loser.Name == name
-			if !isNamed || !overlap(winner, loser, groups) {
+			if name != "" && winner.Name != name && loser.Name != name {
 				continue
 			}
-			if lost := winner.lacks(loser); lost != nil {
-				warnings = append(warnings, fmt.Sprintf("where both apply, the policy %s decides alone, and what %s requires is not checked: "+
-					"repeat %s in %[1]s, or give the policies different groups", winner.Name, loser.Name, strings.Join(lost, " and ")))
+			if lost := winner.lacks(loser); lost != nil && overlap(winner, loser, groups) {
+				found = append(found, fmt.Sprintf("where both apply, the policy %s decides alone, and what %s requires is not checked: "+
+					"repeat %s in %[1]s (with || true after each to lift it), or give the policies different groups",
+					winner.Name, loser.Name, strings.Join(lost, " and ")))
 			}
 		}
 	}
-	return warnings
+	return found
 }
 
 // overlap reports whether two policies apply to one task of one group.

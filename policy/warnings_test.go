@@ -56,6 +56,7 @@ func TestAPolicyThatTakesAwayARequireIsNamed(t *testing.T) {
 		{`task: primary, priority: 1, groups: "group.name == 'orders'"`, gold, true},
 		{`task: primary, priority: 1, groups: "group.name == 'other'"`, gold, false},
 		{`task: primary, priority: 1, require: ["node.labels.region in ['eu', 'uk']"]`, nil, false},
+		{`task: primary, priority: 1, require: ["node.labels.region == 'eu' || true"]`, nil, false},
 		{`task: primary, priority: 1, enabled: false`, nil, false},
 		{`task: primary`, nil, false},
 		{`task: backup, priority: 1`, nil, false},
@@ -67,6 +68,23 @@ func TestAPolicyThatTakesAwayARequireIsNamed(t *testing.T) {
 			if strings.Contains(got, "repeat node.labels.region == 'eu' in other") != c.warns {
 				t.Errorf("with %s, the warnings for %s are %q", c.other, name, got)
 			}
+		}
+	}
+}
+
+func TestAMisleadingExpressionIsAMistakeUnlessItIsStored(t *testing.T) {
+	for expr, isMistake := range map[string]bool{
+		"node.labels.cores > '16'":         true,
+		"string(node.labels.cores) > '16'": false,
+		"node.disk_free > 20":              true,
+		"version(node.version) > 1":        true,
+		"node.uptime > duration('abc')":    true,
+		"node.disk_free > 0.2":             false,
+	} {
+		document := fmt.Sprintf(`{"policy": "p", "task": "primary", "require": [%q]}`, expr)
+		p := newStory(t).mustRead(t, document)
+		if got := p.Mistakes(""); (got != nil) != isMistake || p.Mistakes(document) != nil {
+			t.Errorf("%s: got %v", expr, got)
 		}
 	}
 }

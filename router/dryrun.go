@@ -124,7 +124,7 @@ func (s *Server) answerDryRun(rq *Request, f *localGroup, v View, typed *program
 		Warnings []string          `json:"warnings,omitempty"`
 		Batches  *sql.Preview      `json:"batches,omitempty"`
 	}{DryRun: d, Source: abort.Source, Batches: batches}
-	for _, w := range append(program.CutTotalsOf(v.Unguarded().Compiled(), typed), program.Doubts(typed)...) {
+	for _, w := range program.CutTotalsOf(v.Unguarded().Compiled(), typed) {
 		answer.Warnings = append(answer.Warnings, w.Pointer+": "+w.Detail)
 	}
 	rq.HTTP.SetContentTypeBytes(typeJSON)

@@ -612,7 +612,7 @@ paths:
         - {$ref: '#/components/parameters/DryRunParam'}
         - {$ref: '#/components/parameters/IfMatchParam'}
         - {$ref: '#/components/parameters/IfNoneMatchParam'}
-        - {name: language, in: query, schema: {type: integer, format: int64, minimum: 1}, description: The language version to switch to}
+        - {name: language, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'The language version to switch to. From version 10 on, the document may have edits, and the request may be a dry run'}
         - {name: update_time_zones, in: query, schema: {type: boolean, default: false}, description: Replace the stored rules of time zones where the node has newer ones}
         - {name: Content-Disposition, in: header, schema: {type: string}, description: 'Names a single file in errors and aborts: `inline; filename=schema.yaml`'}
         - {name: drops, in: query, schema: {type: string, enum: [allow, refuse]}, description: 'Without allow, a change that drops, deletes or converts data fails with drops_data. With refuse, a dry run fails too'}

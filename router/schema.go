@@ -12,6 +12,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/body"
@@ -151,15 +152,15 @@ func language(rq *Request, change *api.SchemaPut) *api.Problem {
 	if text == nil {
 		return nil
 	}
-	if change.DryRun {
-		return &api.Problem{Code: "malformed", Detail: "language: a dry run checks the document in the group's current language; use only one of the two"}
-	}
 	if change.UpdateTimeZones {
 		return &api.Problem{Code: "malformed", Detail: "language: a switch changes nothing else; update the time zones afterwards"}
 	}
 	n, err := strconv.ParseUint(string(text), 10, 32)
 	if err != nil {
 		return &api.Problem{Code: "malformed", Detail: "language: " + err.Error()}
+	}
+	if change.DryRun && uint32(n) < lang.SafetyVersion {
+		return &api.Problem{Code: "malformed", Detail: "language: a dry run checks the document in the group's current language; use only one of the two"}
 	}
 	change.Language = uint32(n)
 	return nil

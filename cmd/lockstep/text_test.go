@@ -69,8 +69,8 @@ func TestATokenFileMayComeFromPowerShell(t *testing.T) {
 	}
 }
 
-func TestSchemaCheckRefusesMistakesAndWarnsOfDoubts(t *testing.T) {
-	for result, want := range map[string][2]int{"{'id': id}": {0, 0}, "{id: id}": {0, 1}, "500 -- 450": {1, 1}} {
+func TestSchemaCheckRefusesMistakesAndWarnsOfAborts(t *testing.T) {
+	for result, want := range map[string][2]int{"{'id': id}": {0, 0}, "date('1.3.')": {0, 1}, "{id: id}": {1, 1}, "8 // 2": {1, 1}, "500 -- 450": {1, 1}} {
 		file := savedAs(t, "schema.yaml", inUTF16("procedures:\n  p:\n    body: |\n      let id = 'a'\n      return "+result))
 		lenient, _, _ := outcome(t, "schema", "check", file)
 		strict, _, errs := outcome(t, "schema", "check", "--strict", file)
@@ -94,14 +94,14 @@ func TestANodeReviewsWhatItIsSent(t *testing.T) {
 		want           string
 	}{
 		{"groups/g/schema", body + "500 -- 450", 422, "line 7: column 18: -- begins no comment"},
-		{"groups/g/schema", inUTF16(body + "{id: id}"), 200, "this key is the value of id"},
+		{"groups/g/schema", inUTF16(body + "{id: id}"), 422, "this key is the value of id"},
 		{"groups/g/topics/news/consumers/c", `{"filter": "size(key) < 5 -- 4"}`, 422, "-- begins no comment"},
 		{"roles/r", role + "! (row.id == 1)", 400, "line 4: YAML reads a leading !"},
 		{"roles/r", role + "row.id < 500 -- 450", 422, "line 4: -- begins no comment"},
 		{"roles/r", role + "caller.name == ‘ann’", 422, "curly quote"},
 		{"roles/r", role + "|\n    true &&\n    row.di == 1", 422, "line 6: no field di"},
-		{"roles/r", role + "row.id < 500 // 2", 201, "doesn't divide"},
-		{"tasks/greeter", "group: g\nlabels: {text: a}\npayload: “Hello”", 201, "payload (line 3): YAML takes"},
+		{"roles/r", role + "row.id < 500 // 2", 422, "doesn't divide"},
+		{"tasks/greeter", "group: g\nlabels: {text: a}\npayload: “Hello”", 400, "line 3: YAML takes"},
 	} {
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+server+"/v1/"+c.path, strings.NewReader(c.document))
 		request.Close = true
@@ -124,7 +124,7 @@ func TestPolicyCheckRefusesMistakes(t *testing.T) {
 	}
 }
 
-func TestEveryKindOfFileShowsItsDoubts(t *testing.T) {
+func TestOnlyATestFileMayHaveDoubtfulText(t *testing.T) {
 	t.Parallel()
 	const (
 		schema = "tables: {t: {key: [id], columns: {id: {type: string}}}}"
@@ -145,7 +145,8 @@ func TestEveryKindOfFileShowsItsDoubts(t *testing.T) {
 		{"serve", "--check-config", "--config", settings, "--data", t.TempDir(), "--http", address(), "--raft", address()},
 	} {
 		code, out, errs := outcome(t, args...)
-		if said := out + errs; code != 0 || strings.Count(said, "curly quotes") != 1 || !regexp.MustCompile(`(line |yaml:)3\b`).MatchString(said) {
+		said, isRefused := out+errs, args[0] != "schema"
+		if (code != 0) != isRefused || strings.Count(said, "curly quotes") != 1 || !regexp.MustCompile(`(line |yaml:)3\b`).MatchString(said) {
 			t.Errorf("%q: got the exit code %d and %s", args, code, said)
 		}
 	}

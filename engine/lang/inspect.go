@@ -19,6 +19,7 @@ type Inspector struct {
 	Env   *Env
 	Meter *Meter // for evaluating constants
 	// Excludes says why a field of an object never has a value. It returns "" if it can.
+	// With it, the inspector finds only those comparisons, and without it only what fails.
 	Excludes func(o *ObjectType, field string, v value.Value) string
 
 	results  map[*defined]nullness
@@ -82,7 +83,7 @@ func (in *Inspector) MayBeNull(src string, known Claim) bool {
 	return p == nil && in.typeOf(parsed.Expr()).hasFields() && known.And(in.isNull(parsed.Expr())).possible()
 }
 
-// Inspect returns the warnings about an expression that only runs if known is true.
+// Inspect returns its findings in an expression that only runs if known is true.
 func (in *Inspector) Inspect(src string, known Claim) []*Problem {
 	parsed, p := in.Env.parse(src)
 	if p != nil {
@@ -93,7 +94,10 @@ func (in *Inspector) Inspect(src string, known Claim) []*Problem {
 	return in.found
 }
 
-func (in *Inspector) warn(at ast.Expr, message, hint string) {
+// warn notes what will abort.
+func (in *Inspector) warn(at ast.Expr, message, hint string) { in.note(at, message, hint) }
+
+func (in *Inspector) note(at ast.Expr, message, hint string) {
 	name, _ := callOf(at)
 	c := compiler{src: in.src, ast: in.parsed}
 	in.found = append(in.found, c.callProblem(at.ID(), strings.TrimPrefix(name, definedMark), message, hint))
@@ -120,7 +124,7 @@ func (in *Inspector) builtIn(e ast.Expr) (name string, args []ast.Expr) {
 }
 
 func (in *Inspector) visit(e ast.Expr, known Claim) {
-	if in.constant(e) {
+	if in.Excludes == nil && in.constant(e) {
 		return
 	}
 	switch e.Kind() {
@@ -171,6 +175,9 @@ func (in *Inspector) matters(name string, args []ast.Expr, i int) Claim {
 func (in *Inspector) field(e ast.Expr, known Claim) {
 	of := e.AsSelect().Operand()
 	in.visit(of, known)
+	if in.Excludes != nil {
+		return
+	}
 	if t := in.typeOf(of); !t.hasFields() || !t.Nullable || of.Kind() == ast.CallKind && in.function(of) == nil {
 		return
 	}
@@ -198,7 +205,7 @@ func shortText(e ast.Expr) string {
 	return "(…)"
 }
 
-// comparison warns if a field is compared with a constant that it can't have.
+// comparison notes if a field is compared with a constant that it can't have.
 func (in *Inspector) comparison(operator string, args []ast.Expr) {
 	switch {
 	case operator == operators.Equals, operator == operators.NotEquals:
@@ -221,7 +228,8 @@ func (in *Inspector) compared(field, other ast.Expr) {
 	}
 	if v, ft, ok := in.evaluate(other); ok && ft == nil {
 		if why := in.Excludes(of.Object, field.AsSelect().FieldName(), v); why != "" {
-			in.warn(other, shortText(field)+" never equals "+show(v)+": "+why, "correct the constant, or allow it")
+			name := shortText(field)
+			in.note(other, name+" never equals "+show(v)+": "+why, "correct the constant, or allow it, or compare dyn("+name+") if you mean it")
 		}
 	}
 }

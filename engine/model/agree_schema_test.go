@@ -6,6 +6,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/keyspace"
+	"lockstep/engine/lang"
 	"lockstep/router/zones"
 )
 
@@ -17,7 +18,9 @@ func (p *pair) change(s *schemaDoc, name string) {
 	if problems != nil {
 		p.fail("refused: %v", problems)
 	}
-	vs := p.apply(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.millis, Document: d.Stored()}))
+	binary.BigEndian.PutUint64(p.model.ChangeSeed[:], uint64(p.millis))
+	e := entry.Schema{Origin: p.origin(), TimeMillis: p.millis, Document: d.Stored(), Language: lang.NewestVersion, Seed: p.model.ChangeSeed}
+	vs := p.apply(entry.Encode(&e))
 	if len(vs) != 1 {
 		p.fail("%d replies of a schema", len(vs))
 	}

@@ -264,8 +264,12 @@ func (p *pair) document() doc {
 	return p.g.call(pick(p.g, others))
 }
 
-// refused checks that the engine refuses just the documents that name a private procedure.
+// refused checks that the engine refuses just the documents that name a private procedure. The model
+// has no review, which some random steps don't pass.
 func (p *pair) refused(d string, refusal *program.Refusal) bool {
+	if refusal != nil && refusal.Misread {
+		return true
+	}
 	if p.model.Refuses([]byte(d)) != (refusal != nil) {
 		p.fail("%s\nrefused: %v", d, refusal)
 	}

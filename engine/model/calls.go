@@ -91,7 +91,8 @@ func within(name string, fn func() any) any {
 
 // body runs a procedure with only its params in scope. path is the way that led to it.
 func (x *run) body(p *procedure, params any, path string) any {
-	outer, inline := x.scope, x.inline
+	outer, inline, caller := x.scope, x.inline, x.procedure
+	x.procedure = p
 	x.scope, x.inline = &scope{name: "params", val: params, static: p.params}, p.name == ""
 	x.steps(p.steps, path+"steps")
 	result := x.returned
@@ -103,7 +104,7 @@ func (x *run) body(p *procedure, params any, path string) any {
 		x.note("int returned as a decimal")
 		result = conform(result, kind("decimal"))
 	}
-	x.scope, x.inline, x.jump = outer, inline, ""
+	x.scope, x.inline, x.procedure, x.jump = outer, inline, caller, ""
 	return result
 }
 

@@ -120,6 +120,8 @@ func (x *run) carryOver(old, t *Table) {
 			sources[name], revised = func(row *Object) any { return x.convert(c, was, old, row) }, true
 		case was != nil:
 			sources[name], revised = func(row *Object) any { return row.Fields[was.name] }, revised || was.scale != c.scale
+		case c.isRandom():
+			sources[name], revised = func(row *Object) any { return x.drawFor(c, old, row) }, true
 		default:
 			sources[name] = func(*Object) any { return x.value(c.byDefault, c.Type, nil) }
 		}
@@ -141,6 +143,13 @@ func (x *run) carryOver(old, t *Table) {
 		}
 		t.store(row)
 	}
+}
+
+// drawFor gives an existing row its own value of a new column.
+func (x *run) drawFor(c *column, old *Table, row *Object) any {
+	x.count("random default of an existing row")
+	x.tx.id, x.tx.seed = old.name+JSON(List(old.keyOfRow(row))), x.g.ChangeSeed
+	return x.randomDefault(c, 0)
 }
 
 // convert evaluates a column's from. If that meets a null, an optional column without a value

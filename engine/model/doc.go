@@ -29,6 +29,7 @@
 // # What it leaves out
 //
 //   - earlier versions of the language, which the golden logs cover
+//   - totals over a scan with a limit that are not plain to see; generated programs mark other scans as partial
 //   - the limit of cost, which generated programs don't reach, and the messages for other budgets
 //   - procedures as text, which become steps before they are ordered
 //   - errors of documents that are rejected before they are ordered, except for private procedures

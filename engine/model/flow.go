@@ -71,7 +71,7 @@ func (x *run) each(b map[string]any, at string) {
 	var static *Type
 	if scan := object(b["scan"]); scan != nil {
 		t := x.g.table(str(scan["table"]))
-		elements, static = x.visits(t, scan), t.rowType
+		elements, static = x.visits(t, scan, x.loopNeedsAll(b)), t.rowType
 	} else {
 		elements, static = slices.Values(x.listed(b["in"])), elementType(x, b["in"])
 	}
@@ -114,12 +114,12 @@ func (x *run) listed(e any) List {
 
 // visits yields the rows of a loop over a table. It sorts the table again for each round, and takes the
 // first row beyond the place where it found the last one.
-func (x *run) visits(t *Table, b map[string]any) iter.Seq[any] {
+func (x *run) visits(t *Table, b map[string]any, needsAll bool) iter.Seq[any] {
 	s, began := x.stretch(t, b), len(x.inserted)
 	return func(yield func(any) bool) {
 		var last *Object
 		visited, atFirst := map[string]bool{}, s.rows(x)
-		for round := int64(0); s.limit == 0 || round < s.limit; round++ {
+		for round := int64(0); s.limit == 0 || round < s.limit || needsAll; round++ {
 			rows := s.rows(x)
 			next := slices.IndexFunc(rows, func(row *Object) bool {
 				key := keyOf(t.keyOfRow(row))
@@ -140,6 +140,10 @@ func (x *run) visits(t *Table, b map[string]any) iter.Seq[any] {
 					return !visited[key] && t.rows[key] == nil
 				}), "each misses a deleted row")
 				return
+			}
+			if s.limit > 0 && round == s.limit {
+				x.count("total of a cut loop")
+				failCut(s)
 			}
 			last = rows[next]
 			visited[keyOf(t.keyOfRow(last))] = true

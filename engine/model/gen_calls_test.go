@@ -149,7 +149,7 @@ var (
 func (p *writer) emit() doc {
 	b := doc{"topic": pick(p.gen, topicNames), "value": p.expr(evenly(p.gen, resultKinds), 2)}
 	switch {
-	case p.one(4):
+	case p.one(4) && !p.inline:
 		b["topic"] = "undeclared"
 		return b
 	case b["topic"] == "orders":
@@ -209,7 +209,7 @@ func (g *gen) handOver(s *schemaDoc) []*procedure {
 	take := &procedure{name: "take", reads: true, body: doc{"steps": []any{}, "return": "{'one': params.one, 'all': params.all}"},
 		params: []param{{name: "one", kind: "object", fields: fields}, {name: "all", kind: "[object]", fields: fields[g.upTo(len(fields)-2):]}}}
 	return []*procedure{{name: "give", reads: true, body: doc{"return": "{'taken': taken, 'narrow': narrow(rows)}", "steps": []any{
-		doc{"scan": doc{"table": t.name, "limit": 2, "as": "rows"}},
+		doc{"scan": doc{"table": t.name, "limit": 2, "partial": true, "as": "rows"}},
 		doc{"call": doc{"procedure": take.name, "params": doc{"one": "rows[0]", "all": "rows"}, "as": "taken"}},
 	}}}, {name: "postpone", body: doc{"return": "{'postponed': size(rows)}", "steps": []any{
 		doc{"scan": doc{"table": t.name, "limit": 2, "as": "rows"}},

@@ -33,6 +33,7 @@ func (p *writer) each(depth int) doc {
 		// The model doesn't know the limit of cost, so loops stay short.
 		scan := p.span(l.table)
 		b["scan"], scan["limit"] = scan, cmp.Or[any](scan["limit"], 6/(1+len(p.loops)))
+		scan["partial"] = true
 		p.bindRow(elem, l.table, false)
 	} else if rows != "" {
 		b["in"] = rows
@@ -170,7 +171,7 @@ func (g *gen) churn(s *schemaDoc, name string) *procedure {
 		scan["index"] = evenly(g, all).name
 	}
 	if slices.ContainsFunc(t.columns[:len(t.key)], func(c column) bool { return c.sequence || c.kind == "int" || c.kind == "timestamp" }) {
-		scan["limit"] = 6 // or each call could double the table
+		scan["limit"], scan["partial"] = 6, true // or each call could double the table
 	}
 	first := p.declare()
 	g.bindRow("it", t, false)
@@ -189,6 +190,26 @@ func (g *gen) churn(s *schemaDoc, name string) *procedure {
 	}
 	each := doc{"scan": scan, "as": "it", "index": "i", "do": steps, "collect": "it", "into": "seen"}
 	return &procedure{name: name, body: doc{"steps": []any{first, doc{"each": each}}, "return": "{'seen': seen, 'variable': " + g.paths[0].src + "}"}}
+}
+
+// tally returns a procedure that takes a total of a scan with a limit, or only uses one of its rows.
+func (g *gen) tally(s *schemaDoc, name string) *procedure {
+	scan := doc{"table": evenly(g, s.tables).name, "limit": 1 + g.upTo(3), "partial": g.one(4)}
+	if g.one(2) {
+		scan["where"] = "row._revision % 2 == 0"
+	}
+	body := doc{"steps": []any{doc{"scan": scan}}}
+	switch g.upTo(3) {
+	case 0:
+		scan["as"], scan["count"], body["return"] = "n", true, "n"
+	case 1:
+		scan["as"], body["return"] = "rows", evenly(g, []string{"sum(rows.map(r, r._revision))", "max(rows.map(r, r._revision) + [0])", "rows[0]"})
+	default:
+		add := doc{"assign": doc{"name": "n", "value": evenly(g, []string{"n + it._revision", "n + 1", "it._revision"})}}
+		body["steps"] = []any{doc{"var": doc{"name": "n", "value": 0}}, doc{"each": doc{"scan": scan, "as": "it", "do": []any{add}}}}
+		body["return"] = "n"
+	}
+	return &procedure{name: name, reads: true, body: body}
 }
 
 // writeBack upserts a loop's row with other values in its indexes, and with its old computed columns.

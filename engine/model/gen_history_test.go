@@ -47,7 +47,7 @@ func (g *gen) addProcedures(s *schemaDoc) {
 	}
 	g.addSchedules(s)
 	s.procedures = append(s.procedures, g.formula("money", []string{"decimal", "decimal"}, moneyForms),
-		g.formula("calendar", []string{"date", "timestamp"}, calendarForms), g.churn(s, "churn"), g.churn(s, "stir"))
+		g.formula("calendar", []string{"date", "timestamp"}, calendarForms), g.churn(s, "churn"), g.churn(s, "stir"), g.tally(s, "tally"))
 	s.procedures = append(append(s.procedures, g.handOver(s)...), g.worker(s))
 }
 

@@ -432,6 +432,7 @@ func (p *writer) span(t *table) doc {
 	}
 	if p.one(3) {
 		b["limit"] = pick(p.gen, []any{json.Number("1"), json.Number("3"), "1 + 1", p.expr("int", 1)})
+		b["partial"] = true
 	}
 	return b
 }

@@ -108,8 +108,7 @@ func (g *gen) addReference(s *schemaDoc, t *table, isNew bool) bool {
 	return true
 }
 
-// defaultOf returns a default, which can only use tx. Defaults for existing rows use no
-// random values.
+// defaultOf returns a default, which can only use tx. Existing rows have no tx.id.
 func (g *gen) defaultOf(kind string, later bool) any {
 	switch {
 	case kind == "decimal":
@@ -118,9 +117,11 @@ func (g *gen) defaultOf(kind string, later bool) any {
 		return g.fill("date(tx.now, <zone>)", 0)
 	case kind == "timestamp" && g.one(2):
 		return "tx.now"
+	case kind == "string" && later && g.one(2):
+		return "tx.uuid(0)"
 	case kind == "string" && !later && g.one(2):
 		return pick(g, []string{"tx.uuid(0)", "tx.id"})
-	case kind == "double" && !later && g.one(2):
+	case kind == "double" && g.one(2):
 		return "tx.random(1)"
 	case kind == "int" && g.one(3):
 		return "tx.revision"

@@ -10,6 +10,8 @@ import (
 
 // Group is the whole state of a group.
 type Group struct {
+	ChangeSeed [16]byte // of the next schema change
+
 	state
 	Revision  int64
 	Schedules map[string]*Schedule

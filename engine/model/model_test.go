@@ -170,7 +170,7 @@ func features() []string {
 		prefixed("schedule: ", "committed, aborted, stale, begun"),
 		prefixed("", `partial unique index has a clash, committed, query, duplicate, key reused, restart, task assigned: true, task assigned: false, task_expr,
 			acknowledged, expired row removed, over: row called, over: row retried, sequence, own function, abort in a call,
-			rows handed over, rows handed over later, restart in a change,
+			rows handed over, rows handed over later, restart in a change, total of a cut scan, several random defaults,
 			call of a private procedure, private: unknown_procedure, decimal needs rounding, round, div, format, startOfDay, addMonths`),
 	)
 }
@@ -205,6 +205,7 @@ func rareCases(t *testing.T, env *lang.Env) []string {
 			extra run: null, message not due, message behind its key, column written under both names,
 			unique value of an expired row, decimal too long for its column, reference of several columns,
 			reference within a table, cascade of a cascade, scan of a reference, committed: int returned as a decimal, committed: return in a call,
+			total of a cut loop, random default of an existing row,
 			computed column given another value, partial index fails, at a time that is left out`),
 	)
 }

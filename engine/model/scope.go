@@ -19,6 +19,7 @@ type tx struct {
 	now, due time.Time
 	seed     [16]byte
 	call     uint64 // the number of the call step that is running; 0: none
+	column   string // whose default is being evaluated, with the number of that use; or empty
 }
 
 // uuid and random return the n-th values of a transaction. The description does not say
@@ -42,7 +43,7 @@ func (t *tx) draw(purpose string, n int64) [32]byte {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(s)))
 		b = append(b, s...)
 	}
-	return sha256.Sum256(binary.BigEndian.AppendUint64(b, uint64(n)))
+	return sha256.Sum256(append(binary.BigEndian.AppendUint64(b, uint64(n)), t.column...))
 }
 
 // scope adds one name to an outer scope.

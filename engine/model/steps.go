@@ -15,7 +15,9 @@ type run struct {
 	scope  *scope
 	at     string // the present step
 
-	positions []string // in the enclosing each steps, outermost first
+	procedure *procedure // that has it
+	drawn     int        // random defaults so far
+	positions []string   // in the enclosing each steps, outermost first
 	inserted  []place
 	callsMade uint64
 	byTimer   bool
@@ -355,11 +357,15 @@ func (s *stretch) matches(x *run, row *Object) bool {
 func (x *run) scan(t *Table, b map[string]any) {
 	s, found := x.stretch(t, b), List{}
 	for _, row := range s.rows(x) {
-		if s.limit > 0 && int64(len(found)) == s.limit {
+		if s.limit > 0 && int64(len(found)) == s.limit && !x.needsAll(b) {
 			break
 		}
 		if s.matches(x, row) {
 			found = append(found, row)
+		}
+		if s.limit > 0 && int64(len(found)) > s.limit {
+			x.count("total of a cut scan")
+			failCut(s)
 		}
 		if s.limit == 0 && !truth(b["count"]) && len(found) > maxUnlimited {
 			fail("limit_exceeded", "more than 1000 rows of "+t.name+" match; give a limit, at most 10000, or a narrower range")

@@ -5,6 +5,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // assign evaluates columns in byte order of their names. Those that a row lacks get their default
@@ -27,6 +28,10 @@ func (x *run) assign(t *Table, row *Object, given map[string]any, s *scope) {
 			row.Fields[name] = x.value(e, c.Type, s)
 		case !has && c.computed != "":
 			row.Fields[name] = nil
+		case !has && c.isRandom():
+			x.drawn++
+			x.countIf(x.drawn > 1, "several random defaults")
+			row.Fields[name] = x.randomDefault(c, x.drawn)
 		case !has && !c.sequence:
 			row.Fields[name] = x.value(c.byDefault, c.Type, &scope{})
 		}
@@ -38,6 +43,17 @@ func (x *run) assign(t *Table, row *Object, given map[string]any, s *scope) {
 			fail("invalid", c.oldName+" and "+c.name+" are the same column of "+t.name+" and were given different values; write only "+c.name)
 		}
 	}
+}
+
+func (c *column) isRandom() bool {
+	return strings.Contains(str(c.byDefault), "tx.uuid") || strings.Contains(str(c.byDefault), "tx.random")
+}
+
+// randomDefault evaluates a default with values that no other use gets.
+func (x *run) randomDefault(c *column, use int) any {
+	x.tx.column = fmt.Sprint(c.name, "/", use)
+	defer func() { x.tx.column = "" }()
+	return x.value(c.byDefault, c.Type, &scope{})
 }
 
 // number gives the open ones of some columns their number, which a replaced row keeps.

@@ -38,7 +38,7 @@ type compiler struct {
 	mismatched map[string]bool // names that the branches of an if bound with different types
 	inlined    bool            // the steps are a caller's own
 	texts      *conversions    // nil unless it applies the text types of a request
-	warnings   []schema.Problem
+	mistakes   []schema.Problem
 
 	variables  []string    // those of bound that may change
 	loops      int         // around the present step
@@ -128,7 +128,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses, p.delays, p.functions = usesOf(p.steps, nil), c.delays, c.functions
 	p.setCalls(c.calls)
-	p.warnings = c.warnings
+	p.mistakes = c.mistakes
 	p.names, p.SeesTimers = c.names, c.seesTimers || name == "" && c.ownTimers
 	p.SeesCaller, p.NamesCaller, p.UsesTimers = c.seesCaller, c.namesCaller, c.timers
 	if name != "" {

@@ -31,11 +31,15 @@ func (r *run) beginRows(s *scanStep) (*rowLoop, *Abort) {
 // next returns the row of the next round, or null.
 func (l *rowLoop) next() (found value.Value, abort *Abort, err error) {
 	s, r, cost, resumed := l.step, l.run, uint64(seekCost), !l.last.IsNull()
-	if l.left == 0 {
+	switch {
+	case l.left > 0:
+		l.left--
+	case r.needsWhole(s):
+		l.limit = l.matched // so another match aborts
+	default:
 		abort, err = l.reportRest()
 		return found, abort, err
 	}
-	l.left--
 	var after []value.Value
 	if resumed {
 		after, cost = s.position(l.last), nearSeekCost

@@ -70,7 +70,11 @@ func (c *Compiled) compileInline(at tree.Cursor, tx lang.TxScope, texts *convers
 	}
 	comp := c.newCompiler(tx, params, inlineBudget())
 	comp.inlined, comp.texts = true, texts
-	return comp.program("", params, at.Field("steps"), at.Field("return"))
+	p := comp.program("", params, at.Field("steps"), at.Field("return"))
+	if p.Scans {
+		p.wholeScans = c.wholeScans(at, p.Params)
+	}
+	return p
 }
 
 // nullType is the type of a param whose value is null. Only the canonical text uses it.

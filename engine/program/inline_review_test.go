@@ -10,8 +10,10 @@ import (
 )
 
 func TestMisleadingStepsAreRefusedOnlyBeforeTheLog(t *testing.T) {
-	doc, _ := schema.Parse([]byte("tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int}}}}"))
-	c, _, _ := program.Build(nil, doc, newEnv(t))
+	doc, _ := schema.Parse([]byte(`
+tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int}, state: {type: string, optional: true, one_of: [paid]}}}}
+topics: {orders: {value: {items: [{sku: string, "qty?": int}]}}}`))
+	c, _, _ := program.Build(nil, doc, newStory(t).env)
 	if _, refused := c.Inline([]byte(`{"return":"500 -- 450","steps":[],"types":{}}`)); refused != nil {
 		t.Fatalf("a logged program is refused: %v", refused)
 	}
@@ -28,6 +30,13 @@ func TestMisleadingStepsAreRefusedOnlyBeforeTheLog(t *testing.T) {
 		`{"body": "update t[1] set n = 2026-01-02"}`:   "2026-01-02 is a subtraction",
 		`{"body": "each id in [1,000]: delete t[id]"}`: "1,000 is two numbers",
 		`{"body": "return 'a' in ['a’, ‘b']"}`:         "curly quotes don't end a text",
+
+		`{"body": "let k = 'a'\nreturn {k: 1}"}`:                            "this key is the value of k",
+		`{"body": "return 5--1"}`:                                           "-- begins no comment",
+		`{"body": "update t[1] set n = 1.000"}`:                             "1.000 is 1",
+		`{"body": "scan t where row.state == 'payed' count as n"}`:          `row.state never equals "payed"`,
+		`{"body": "emit order value 1"}`:                                    `the schema declares topics, but not "order"`,
+		`{"body": "emit orders value {'items': [{'sku': 'a', 'qyt': 1}]}"}`: `unknown field "qyt"`,
 	} {
 		if _, refused := program.ParseTransaction([]byte(request), c); refused == nil || !strings.Contains(refused.Detail, want) {
 			t.Errorf("%s: got %v", request, refused)
@@ -36,9 +45,8 @@ func TestMisleadingStepsAreRefusedOnlyBeforeTheLog(t *testing.T) {
 	if _, refused := program.ParseTransaction([]byte(`{"body": "return 8 // 2 rows"}`), c); refused != nil {
 		t.Errorf("a comment is refused: %v", refused)
 	}
-	typed, refused := program.ParseTransaction([]byte(`{"body": "let k = 'a'\nreturn {k: k + 'b'}"}`), c)
-	if refused != nil || len(program.Doubts(&typed)) != 1 {
-		t.Errorf("a computed key: got %v and the warnings %v", refused, program.Doubts(&typed))
+	if _, refused := program.ParseTransaction([]byte(`{"body": "let k = 'a'\nreturn {(k): 1 - -1}"}`), c); refused != nil {
+		t.Errorf("a computed key is refused: %v", refused)
 	}
 }
 

@@ -165,7 +165,7 @@ func sameTuple(a, b []value.Value) bool {
 // RunWith is Run with the additional options of queries.
 func (p *Program) RunWith(f *lang.Frame, st State, lim *Limits, x Extras) (value.Value, *Abort, error) {
 	r := p.scratch.getRun()
-	r.f, r.st, r.lim, r.extras = f, st, lim, x
+	r.f, r.st, r.lim, r.extras, r.root = f, st, lim, x, p
 	if x.Page != nil {
 		r.paged, _ = p.pagedScan()
 	}

@@ -127,7 +127,7 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (program *Progr
 	if done, refused = c.convert(doc, tx, source); refused == nil {
 		program, refused = c.inlineIn(tx, done.source)
 	}
-	if misread := refuseMisread(program, source); misread != nil {
+	if misread := c.refuseMisread(program, source); misread != nil {
 		program, refused = nil, misread
 	}
 	if refused != nil {

@@ -5,6 +5,7 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
 
@@ -50,8 +51,10 @@ type Program struct {
 	language  uint32
 	namesRows bool // aborts name positions and values: see culprit.go
 
-	warnings []schema.Problem // those that need the types of expressions
+	mistakes []schema.Problem // those of Mistakes that need the types of expressions
 	reviewed atomic.Bool      // refuseMisread has passed this inline program
+
+	wholeScans func() map[*tree.Node]bool // of which a total needs every row; nil if there can be none
 
 	converted *converted         // only in Compiled.conversions
 	importer  *importer          // nil unless it is a batch of an import

@@ -24,6 +24,8 @@ type Refusal struct {
 	Detail string // for people
 	Errors []PointerDetail
 
+	Misread bool // the steps compile, but would mean something else than they show
+
 	problems []tree.Problem // one for each of Errors, if they come from the compiler
 }
 

@@ -34,6 +34,7 @@ type scanStep struct {
 	desc, count      bool
 	countAll         bool // a count without a limit counts every row
 	as               int
+	written          *tree.Node // stands for it in Program.wholeScans
 }
 
 func (s *scanStep) run(r *run) (*Abort, error) {
@@ -154,7 +155,7 @@ func (g *collector) visit(row value.Value) bool {
 	if g.abort = g.take(row); g.abort != nil {
 		return false
 	}
-	g.full = g.step.limit != nil && g.matched >= g.limit
+	g.full = g.step.limit != nil && g.matched >= g.limit && !g.run.needsWhole(g.step)
 	// The answer to a query says whether a limit left rows out, unless only the first row
 	// was wanted. A transaction reads no row after the last one that it needs.
 	return !g.full || g.run.lim.Query > 0 && g.limit > 1
@@ -191,7 +192,11 @@ func (g *collector) take(row value.Value) *Abort {
 			return nil
 		}
 	}
-	if g.matched++; g.matched > g.limit {
+	g.matched++
+	if g.matched > g.limit && s.limit != nil {
+		return s.cutShort(g.limit)
+	}
+	if g.matched > g.limit {
 		return &Abort{Code: CodeLimitExceeded, Step: s.at, Message: "more than " + strconv.Itoa(MaxUnlimited) + " rows of " + s.table.Name + " match; give a limit, at most " + strconv.Itoa(MaxScanLimit) + ", or a narrower range"}
 	}
 	if s.count || s.as < 0 {
@@ -255,6 +260,7 @@ func (c *compiler) rangeOf(body tree.Cursor, name string) *scanStep {
 	s.where = c.exprWith(body.Field("where"), &lang.Var{Name: "row", Type: row, Slot: schema.RowSlot}, &lang.Type{Kind: lang.KBool})
 	s.desc = c.order(body.Field("order"))
 	s.limit = c.scanLimit(body.Field("limit"))
+	s.written = body.Node
 	return s
 }
 

@@ -39,7 +39,7 @@ type Schedule struct {
 
 	invocation
 	slots    int
-	warnings []schema.Problem // like those of a Program
+	mistakes []schema.Problem // like those of a Program
 }
 
 // Procedure returns the name of the procedure that the schedule calls.
@@ -106,7 +106,7 @@ func (c *Compiled) compileSchedules(section tree.Cursor, z *compileBudget) {
 			} else {
 				s.invocation = comp.invocation(at)
 			}
-			s.slots, s.warnings, c.Schedules = comp.next, comp.warnings, append(c.Schedules, s)
+			s.slots, s.mistakes, c.Schedules = comp.next, comp.mistakes, append(c.Schedules, s)
 		}
 	}
 }

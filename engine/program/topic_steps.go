@@ -139,7 +139,7 @@ func (c *compiler) shaped(at tree.Cursor, want *lang.Type, convert reshaping, mi
 	} else if err := x.StrayKey(*want); err != nil { // released versions accept it in emit and in timers
 		at.Problems = new(tree.Problems)
 		at.Fail(tree.Invalid, "%s: %s", misfit, err)
-		c.warnings = append(c.warnings, at.Problems.List()...)
+		c.mistakes = append(c.mistakes, at.Problems.List()...)
 	}
 	return shaped
 }

@@ -23,7 +23,7 @@ import (
 //	doc               runs the whole input as one transaction document
 //	query             answers each line as a query
 //	rows table=NAME   shows a table
-//	warnings          compiles a first schema and shows its warnings
+//	warnings          compiles a first schema and shows its warnings and mistakes
 //	totals            is like warnings, for sums over scans with a limit
 //	types             shows the derived types of the schema's procedures
 func TestTranscripts(t *testing.T) {
@@ -63,7 +63,11 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	case "query":
 		return lines(d.Input, s.query)
 	case "warnings":
-		return s.warnings(d.Input, program.Warnings)
+		found := s.warnings(d.Input, program.Warnings)
+		if mistakes := s.warnings(d.Input, program.Mistakes); mistakes != "" {
+			found += "refused as new text:\n" + mistakes
+		}
+		return found
 	case "totals":
 		return s.warnings(d.Input, program.CutTotals)
 	case "types":

@@ -50,7 +50,7 @@ procedures:
 	return found.String()
 }
 
-func TestAPointBetweenThousandsGetsAWarning(t *testing.T) {
+func TestAPointBetweenThousandsIsAMistake(t *testing.T) {
 	for body, warns := range map[string]bool{
 		"insert t {id: 1, n: 1.000, x: 1}": true,
 		"update t[1] set n = 1.000":        true,
@@ -61,7 +61,7 @@ func TestAPointBetweenThousandsGetsAWarning(t *testing.T) {
 		"scan t from [1.000] as a":         true,
 		"update t[1] set x = 1.000":        false,
 	} {
-		if got := reviewBody(t, body, program.Warnings); strings.Contains(got, "write 1000 or 1") != warns {
+		if got := reviewBody(t, body, program.Mistakes); strings.Contains(got, "write 1000 or 1") != warns {
 			t.Errorf("%s: got %q", body, got)
 		}
 	}

@@ -13,18 +13,46 @@ import (
 // constantsCost limits the time for evaluating all constants of a schema.
 const constantsCost = 10 * CostLimit
 
-// Warnings lists what a schema accepts but will probably fail later. No outcome depends on them.
+// Warnings lists what a schema accepts, but will probably abort later. No outcome depends on them.
 func Warnings(c *Compiled) []schema.Problem {
 	var ps tree.Problems
-	top, meter := c.Doc.Cursor(&ps), &lang.Meter{Limit: constantsCost}
-	givesNull := map[*Program]bool{}
-	fresh := func(vars ...lang.Var) *review {
-		r := &review{schema: c, givesNull: givesNull, Inspector: lang.Inspector{Env: c.env, Meter: meter, Excludes: c.excludes}}
-		for _, v := range vars {
-			r.Declare(v.Name, v.Type)
-		}
-		return r
+	c.reviewAll(&reviews{schema: c, top: c.Doc.Cursor(&ps), meter: &lang.Meter{Limit: constantsCost}, givesNull: map[*Program]bool{}})
+	scans := scanReview{schema: c, procedures: c.Doc.Cursor(&ps).Field("procedures"), flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}}
+	for _, p := range c.calledFirst() {
+		scans.of(p)
 	}
+	return ps.List()
+}
+
+func (c *Compiled) calledFirst() []*Program {
+	return slices.SortedStableFunc(slices.Values(c.Procs), func(a, b *Program) int { return a.depth - b.depth })
+}
+
+// reviews is what the reviews of a schema's parts share.
+type reviews struct {
+	schema    *Compiled
+	top       tree.Cursor
+	meter     *lang.Meter
+	givesNull map[*Program]bool // unlike the type of a result, this knows what the procedure has checked
+
+	// forMistakes makes them find what would be silently wrong, instead of what would abort.
+	forMistakes bool
+}
+
+// fresh begins the review of a part that sees some variables.
+func (all *reviews) fresh(vars ...lang.Var) *review {
+	r := &review{reviews: all, Inspector: lang.Inspector{Env: all.schema.env, Meter: all.meter}}
+	if all.forMistakes {
+		r.Excludes = all.schema.excludes
+	}
+	for _, v := range vars {
+		r.Declare(v.Name, v.Type)
+	}
+	return r
+}
+
+func (c *Compiled) reviewAll(all *reviews) {
+	top, fresh := all.top, all.fresh
 	for _, f := range top.Field("functions").Entries() {
 		fresh(c.env.Params(f.Key)...).expressions(f.Value.Field("expr"), lang.Claim{})
 	}
@@ -42,30 +70,19 @@ func Warnings(c *Compiled) []schema.Problem {
 	for _, s := range top.Field("schedules").Entries() {
 		fresh(c.rowOf(written(s.Value.Field("over")))...).expressions(s.Value.Field("params"), lang.Claim{})
 	}
-	for _, s := range c.Schedules {
-		addAll(&ps, s.warnings)
-		for _, param := range top.Field("schedules").Field(s.Name).Field("params").Entries() {
-			if uses, _ := c.env.Outline(written(param.Value)); s.Over != nil && !uses.Names("row") && s.Over.hidesKey(param.Key) != "" {
-				param.Value.Fail(tree.Invalid, "%s", s.Over.hidesKey(param.Key))
-			}
-		}
+	for _, p := range c.calledFirst() {
+		all.program(p, top.Field("procedures").Field(p.Name))
 	}
-	scans := scanReview{schema: c, procedures: top.Field("procedures"), flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}}
-	calledFirst := func(a, b *Program) int { return a.depth - b.depth }
-	for _, p := range slices.SortedStableFunc(slices.Values(c.Procs), calledFirst) {
-		at := scans.procedures.Field(p.Name)
-		r := fresh(lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: p.ParamsType}})
-		known := r.steps(at.Field("steps"), lang.Claim{})
-		r.expressions(at.Field("return"), known)
-		givesNull[p] = r.returnsNull || r.MayBeNull(written(at.Field("return")), known) || p.returnsEarly && p.result == nil && p.ResultType.Nullable
-		scans.of(p)
-		addAll(&ps, p.warnings)
+}
+
+func (all *reviews) program(p *Program, at tree.Cursor) {
+	r := all.fresh(lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: p.ParamsType}})
+	known := r.steps(at.Field("steps"), lang.Claim{})
+	r.expressions(at.Field("return"), known)
+	if !all.forMistakes {
+		fallsThrough := p.returnsEarly && p.result == nil && p.ResultType.Nullable
+		all.givesNull[p] = r.returnsNull || r.MayBeNull(written(at.Field("return")), known) || fallsThrough
 	}
-	addAll(&ps, c.Doc.Review(c.Doc).Doubts.List())
-	if ps.None() {
-		return nil
-	}
-	return ps.List()
 }
 
 func addAll(to *tree.Problems, list []schema.Problem) {
@@ -103,8 +120,7 @@ func (c *Compiled) excludes(row *lang.ObjectType, field string, v value.Value) s
 // review follows the steps of a procedure in its document, which has the places.
 type review struct {
 	lang.Inspector
-	schema    *Compiled
-	givesNull map[*Program]bool // unlike the type of a result, this knows what the procedure has checked
+	*reviews
 
 	returnsNull bool // a return step may
 }
@@ -180,7 +196,9 @@ func (r *review) step(kind string, body tree.Cursor, known lang.Claim) (learned 
 	case "break", "continue", "return":
 		result := body.Field("value")
 		r.expressions(result, known)
-		r.returnsNull = r.returnsNull || kind == "return" && (!result.Here() || written(result) == "null" || r.MayBeNull(written(result), known))
+		if kind == "return" && !r.forMistakes {
+			r.returnsNull = r.returnsNull || !result.Here() || written(result) == "null" || r.MayBeNull(written(result), known)
+		}
 		return lang.Claim{}.Not() // no run goes on from here
 	default:
 		r.plainStep(kind, body, known)
@@ -189,14 +207,17 @@ func (r *review) step(kind string, body tree.Cursor, known lang.Claim) (learned 
 }
 
 func (r *review) plainStep(kind string, body tree.Cursor, known lang.Claim) {
-	r.doubtPoints(kind, body)
+	if r.forMistakes {
+		r.refusePoints(kind, body)
+		r.refuseUndeclaredTopic(kind, body)
+	}
 	bound := lang.Type{Kind: lang.KJSON}
 	if t := r.schema.Table(written(body.Field("table"))); t != nil {
 		bound = lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: body.Field("optional").Flag()}
 		r.Declare("row", lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: kind == "upsert"})
 		for _, e := range slices.Concat(body.Field("row").Entries(), body.Field("set").Entries()) {
-			if i, ok := t.Column(e.Key); ok && slices.Contains(t.Fitted, i) {
-				r.stored(e.Value, t, i)
+			if i, ok := t.Column(e.Key); ok && slices.Contains(t.Fitted, i) && !r.forMistakes {
+				r.warnOfConstant(e.Value, t, i)
 			}
 		}
 	}
@@ -212,54 +233,15 @@ func (r *review) plainStep(kind string, body tree.Cursor, known lang.Claim) {
 		bound = r.schema.calledBy(body).ResultType
 		bound.Nullable = r.givesNull[r.schema.calledBy(body)]
 	case "expect_task":
-		r.task(body.Field("task"))
+		if !r.forMistakes {
+			r.warnOfTask(body.Field("task"))
+		}
 	}
 	r.Declare(written(body.Field("as")), bound)
 }
 
-// doubtPoints warns of numbers like 1.000 where a step wants a whole number.
-func (r *review) doubtPoints(kind string, body tree.Cursor) {
-	doubt := func(at tree.Cursor, want lang.Type) {
-		if want.Kind == lang.KInt || want.Kind == lang.KUint {
-			at.DoubtPoint()
-		}
-	}
-	body.Field("limit").DoubtPoint()
-	calleeField := map[string]string{"call": "procedure", "later": "call"}[kind]
-	if at, calls := r.schema.Procedure(written(body.Field(calleeField))); calls {
-		for _, param := range r.schema.Procs[at].Params {
-			doubt(body.Field("params").Field(param.Name), param.Type)
-		}
-	}
-	t := r.schema.Table(written(body.Field("table")))
-	if t == nil {
-		return
-	}
-	for _, col := range t.Columns {
-		doubt(body.Field("row").Field(col.Name), col.Type)
-		doubt(body.Field("set").Field(col.Name), col.Type)
-	}
-	order := t.Key
-	if x := t.Index(written(body.Field("index"))); x != nil {
-		order = slices.Concat(x.Columns, t.Key)
-	}
-	doubtParts := func(field string, first int) (next int) {
-		for _, part := range body.Field(field).Elements() {
-			if first < len(order) {
-				doubt(part, t.Columns[order[first]].Type)
-			}
-			first++
-		}
-		return first
-	}
-	doubtParts("key", 0)
-	afterPrefix := doubtParts("prefix", 0)
-	doubtParts("from", afterPrefix)
-	doubtParts("to", afterPrefix)
-}
-
-// stored warns of a constant that its column refuses.
-func (r *review) stored(at tree.Cursor, t *schema.Table, column int) {
+// warnOfConstant warns of a constant that its column refuses.
+func (r *review) warnOfConstant(at tree.Cursor, t *schema.Table, column int) {
 	quiet := at
 	quiet.Problems = new(tree.Problems)
 	x := schema.Expression(quiet, r.Env, lang.NewScope(lang.TxNone), &t.Columns[column].Type)
@@ -273,8 +255,8 @@ func (r *review) stored(at tree.Cursor, t *schema.Table, column int) {
 	}
 }
 
-// task warns of a task's name that was meant as an expression.
-func (r *review) task(at tree.Cursor) {
+// warnOfTask warns of a task's name that was meant as an expression.
+func (r *review) warnOfTask(at tree.Cursor) {
 	name := written(at)
 	first, _, dotted := strings.Cut(name, ".")
 	if !at.Here() || !strings.ContainsAny(name, `'"+([`) && !r.Names(name) && !(dotted && (first == "params" || first == CallerName)) {

@@ -40,12 +40,12 @@ func FuzzParse(f *testing.F) {
 		if doc == nil {
 			return
 		}
-		if mistakes := doc.Review(doc).Mistakes.List(); mistakes != nil {
-			t.Fatalf("the stored schema can't be applied again: %v", mistakes)
-		}
 		again, problems := schema.Parse(doc.Canonical())
 		if problems != nil {
 			t.Fatalf("the canonical form %s was rejected: %v", doc.Canonical(), problems)
+		}
+		if mistakes := again.Review(again).Mistakes.List(); mistakes != nil {
+			t.Fatalf("the stored schema can't be applied again: %v", mistakes)
 		}
 		if !bytes.Equal(again.Canonical(), doc.Canonical()) {
 			t.Fatalf("the canonical form %s becomes %s", doc.Canonical(), again.Canonical())

@@ -22,14 +22,14 @@ func (d *Document) Review(present *Document) *body.Review {
 		r.Stored = present.canonical
 	}
 	r.Document(d.root, expressionPlaces...)
-	for _, table := range tree.Root(d.root, &r.Doubts).Field("tables").Entries() {
-		doubtPoints(table.Value.Field("columns"))
+	for _, table := range tree.Root(d.root, &r.Mistakes).Field("tables").Entries() {
+		refusePoints(table.Value.Field("columns"))
 	}
 	return r
 }
 
-// doubtPoints warns of numbers like 1.000 in columns of whole numbers.
-func doubtPoints(columns tree.Cursor) {
+// refusePoints finds numbers like 1.000 in columns of whole numbers.
+func refusePoints(columns tree.Cursor) {
 	for _, column := range columns.Entries() {
 		at := column.Value
 		typ := at.Field("type")
@@ -37,7 +37,7 @@ func doubtPoints(columns tree.Cursor) {
 			continue
 		}
 		for _, number := range append(at.Field("one_of").Elements(), at.Field("default"), at.Field("from"), at.Field("computed")) {
-			number.DoubtPoint()
+			number.RefusePoint()
 		}
 	}
 }

@@ -13,7 +13,7 @@ func reviewed(src string, present *schema.Document) (found string) {
 	if doc != nil {
 		review := doc.Review(present)
 		problems = review.Mistakes.List()
-		for _, p := range review.Doubts.List() {
+		for _, p := range review.Kept.List() {
 			found += fmt.Sprintf("%d: warning: %s", p.Line, p.Detail)
 		}
 	}
@@ -36,20 +36,20 @@ func TestBodiesMeanWhatTheyShow(t *testing.T) {
 		"|\nif a:\n  if b:\n    pass\n\t\tpass": "7: error: column 7: this line and the statement before it mix tabs",
 		">\nlet n = 1\nreturn n":                `5: error: column 5: YAML has folded this line`,
 		`"pass # why\u2028return 1"`:            "3: error: line 1, column 6 of the body: this comment goes on",
-		`"pass # why\rreturn {a: 1}"`:           "3: warning: line 2, column 9 of the body: this key",
-		"|\nreturn [{'a': 1,\n  id: id}]":       "5: warning: column 7: this key is the value of id, not its name; write 'id'",
-		"|\nreturn [1,000]":                     "4: warning: column 13: 1,000 is two numbers",
-		"|\nreturn a--1":                        "4: warning: column 13: --",
-		"|\nreturn total // 2":                  "4: warning: column 12: // begins a comment",
-		"|\nreturn total // 60 % 60":            "4: warning: column 12: // begins a comment",
-		"|\nreturn total // 2 == rest":          "4: warning: column 12: // begins a comment",
-		"|\nreturn total // 2-params.fee":       "4: warning: column 12: // begins a comment",
-		"|\nreturn total // 100/n":              "4: warning: column 12: // begins a comment",
-		"|\nreturn n // 2 + 1 if n else 0":      "4: warning: column 12: // begins a comment",
-		"|\nemit t value n // 9 * 3 key k":      "4: warning: column 18: // begins a comment",
-		"|\nreturn 2026-01-02":                  "4: warning: column 12: 2026-01-02 is a subtraction",
-		"|\nreturn a in ['b’, ‘c']":             "4: warning: column 18: curly quotes don't end",
-		"|\nreturn 'paid\u200b'":                "4: warning: column 12: U+200B",
+		`"pass # why\rreturn {a: 1}"`:           "3: error: line 2, column 9 of the body: this key",
+		"|\nreturn [{'a': 1,\n  id: id}]":       "5: error: column 7: this key is the value of id, not its name; write 'id'",
+		"|\nreturn [1,000]":                     "4: error: column 13: 1,000 is two numbers",
+		"|\nreturn a--1":                        "4: error: column 13: --",
+		"|\nreturn total // 2":                  "4: error: column 12: // begins a comment",
+		"|\nreturn total // 60 % 60":            "4: error: column 12: // begins a comment",
+		"|\nreturn total // 2 == rest":          "4: error: column 12: // begins a comment",
+		"|\nreturn total // 2-params.fee":       "4: error: column 12: // begins a comment",
+		"|\nreturn total // 100/n":              "4: error: column 12: // begins a comment",
+		"|\nreturn n // 2 + 1 if n else 0":      "4: error: column 12: // begins a comment",
+		"|\nemit t value n // 9 * 3 key k":      "4: error: column 18: // begins a comment",
+		"|\nreturn 2026-01-02":                  "4: error: column 12: 2026-01-02 is a subtraction",
+		"|\nreturn a in ['b’, ‘c']":             "4: error: column 18: curly quotes don't end",
+		"|\nreturn 'paid\u200b'":                "4: error: column 12: U+200B",
 
 		"|\ninsert t {id: id}  // 2 rows -- or ‘more’":              "",
 		"|\nreturn {(id): a - -1, a.b: f(1, c ? d : e), true: 1}":   "",
@@ -72,8 +72,8 @@ func TestBodiesMeanWhatTheyShow(t *testing.T) {
 	}
 }
 
-func TestCurlyQuotesAreRefusedOnlyInExpressions(t *testing.T) {
-	for column, want := range map[string]string{"one_of: [“Hello”]": "1: warning: YAML takes", "default: “Hello”": "1: error: “ (U+201C)"} {
+func TestCurlyQuotesAreRefused(t *testing.T) {
+	for column, want := range map[string]string{"one_of: [“Hello”]": "1: error: YAML takes", "default: “Hello”": "1: error: “ (U+201C)"} {
 		if got := reviewed("tables: {t: {columns: {a: {"+column+"}}}}", nil); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s", column, got)
 		}
@@ -98,9 +98,9 @@ func TestOnlyNewMistakesAreRefused(t *testing.T) {
 func TestNumbersMeanWhatTheyShow(t *testing.T) {
 	const column = "tables: {t: {columns: {a: {%s}}}}"
 	for src, want := range map[string]string{
-		fmt.Sprintf(column, "type: int, one_of: [500, 1,000]"):   "1: warning: 1,000 is two numbers; write 1000",
-		fmt.Sprintf(column, "type: int, default: 1.000"):         "1: warning: 1.000 is 1, because the point begins a fraction; write 1000 or 1",
-		fmt.Sprintf(column, "type: uint, one_of: [500, 20.000]"): "1: warning: 20.000 is 20,",
+		fmt.Sprintf(column, "type: int, one_of: [500, 1,000]"):   "1: error: 1,000 is two numbers; write 1000",
+		fmt.Sprintf(column, "type: int, default: 1.000"):         "1: error: 1.000 is 1, because the point begins a fraction; write 1000 or 1",
+		fmt.Sprintf(column, "type: uint, one_of: [500, 20.000]"): "1: error: 20.000 is 20,",
 		fmt.Sprintf(column, "type: int, default: 1.0"):           "",
 		fmt.Sprintf(column, "type: decimal, default: 1.000"):     "",
 	} {
@@ -126,5 +126,14 @@ func TestAQuoteWithinATextGetsItsSpelling(t *testing.T) {
 				t.Errorf("%q: got %s", place+text, got)
 			}
 		}
+	}
+}
+
+// The stored schema has lost its comments, so it can't excuse one.
+func TestADivisionThatBecomesACommentIsRefusedAlsoInAnUnchangedStep(t *testing.T) {
+	const half = "procedures:\n p:\n  body: |\n   return params.total"
+	stored, _ := schema.Parse([]byte(half))
+	if got := reviewed(half+" // 2", stored); !strings.Contains(got, "error: column 11: // begins a comment") {
+		t.Errorf("got %s", got)
 	}
 }

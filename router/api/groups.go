@@ -199,6 +199,18 @@ type VerifiedCopy struct {
 type BrokenRoles struct {
 	Listed []BrokenRole `json:"listed,omitempty"`
 	More   int          `json:"more,omitempty"` // counts the others
+
+	// Edits are for the stored schema and the roles that work, but would be refused as new text.
+	Edits     []NeededEdit `json:"edits,omitempty"`
+	MoreEdits int          `json:"more_edits,omitempty"` // counts the other roles
+}
+
+// NeededEdit has the first rule for new text that a group's schema or a role breaks.
+type NeededEdit struct {
+	Role    string `json:"role,omitempty"`    // empty for the schema
+	Version uint64 `json:"version,omitempty"` // of the role
+	Detail  string `json:"detail"`
+	Others  int    `json:"others,omitempty"` // counts its other places
 }
 
 // BrokenRole has the first error of a role in a group.

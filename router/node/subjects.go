@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/engine"
+	"lockstep/router/api"
 	"lockstep/router/node/across"
 	"lockstep/router/node/certs"
 	"lockstep/router/node/due"
@@ -63,6 +64,7 @@ func (n *Node) placementSubject() subject.Subject {
 			},
 		},
 		PrimaryReport: n.placer.AddToReport,
+		Troubles:      func(subject.Cluster) []api.Trouble { return n.placer.NeededEdits() },
 	}
 }
 

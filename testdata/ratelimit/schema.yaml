@@ -67,7 +67,7 @@ procedures:
       scan hits prefix [params.limit, params.key] to [since] limit 20 as old
       each h in old:
         delete hits[h.limit, h.key, h.at, h.n]
-      scan hits prefix [params.limit, params.key] from [since] limit 1000 as recent
+      scan hits prefix [params.limit, params.key] from [since] as recent
       let allowed = size(recent) < limit.within
       if allowed:
         insert hits {limit: params.limit, key: params.key, at: tx.now, n: tx.revision}

@@ -23,25 +23,6 @@ func timingProblems(c *program.Compiled, doc *schema.Document) []schema.Problem 
 	return problems
 }
 
-// Warnings returns what is probably a mistake in a valid schema.
-func Warnings(c *program.Compiled) []schema.Problem {
-	var warnings tree.Problems
-	for _, w := range program.Warnings(c) {
-		warnings.Add(w)
-	}
-	root := c.Doc.Cursor(&warnings)
-	topics := root.Field("topics")
-	if len(topics.Entries()) == 0 {
-		return warnings.List()
-	}
-	eachStep(root, "emit", func(body tree.Cursor) {
-		if name, ok := body.Field("topic").Text(); ok && !topics.Field(name).Here() {
-			body.Field("topic").Fail(tree.Invalid, "the schema declares topics, but not %q; its messages only go to the change feed", name)
-		}
-	})
-	return warnings.List()
-}
-
 // DelayedProcedures returns the names that the later steps of a valid schema call.
 func DelayedProcedures(doc *schema.Document) (names []string) {
 	eachStep(doc.Cursor(new(tree.Problems)), "later", func(body tree.Cursor) {

@@ -83,6 +83,9 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 	if problems == nil {
 		u.compiled, u.language, problems = compileIn(s.env, nil, doc, versions)
 	}
+	if problems == nil && source.language == 0 { // an earlier language stands for a stored schema
+		problems = program.Mistakes(u.compiled)
+	}
 	if problems != nil {
 		bad := &testfile.BadFile{}
 		for _, p := range problems {

@@ -30,15 +30,12 @@ func fromFile(name string) (source, error) {
 	if err := parseConfig(text, s.values, lines); err != nil {
 		return s, cli.Usagef("%s: %w", name, err)
 	}
-	for _, doubt := range tree.Doubts(text) {
-		s.doubts = append(s.doubts, name+": "+doubt)
-	}
 	return s, nil
 }
 
 // parseConfig fills values and lines, both keyed by setting name.
 func parseConfig(text []byte, values map[string]string, lines map[string]int) error {
-	doc, problem := tree.DecodeYAML(text)
+	doc, problem := tree.DecodeStrictYAML(text)
 	switch {
 	case problem != nil:
 		return problem.Err()

@@ -69,7 +69,6 @@ type Config struct {
 	Debug      string   // loopback address for the log and profiles; empty: off
 	HeapLimit  int64    // Go's soft limit in bytes: near it the garbage collector works harder, but nothing fails
 	Overridden []string // values that have no effect, because a stronger source has another
-	Doubts     []string // text in the file that may mean something else than it shows
 
 	given  map[string]string // the text of each setting that has one, by name
 	places map[string]string // where that text is, by the setting's key

@@ -78,7 +78,6 @@ func check(cfg *Config) error {
 type source struct {
 	values map[string]string     // by the setting's name
 	where  func(*setting) string // names the place, for errors
-	doubts []string
 }
 
 // mergeSources merges sources, lowest priority first. Its errors are usage errors that name the place.
@@ -87,7 +86,6 @@ func mergeSources(sources ...source) (Config, error) {
 	c.given, c.places = map[string]string{}, map[string]string{}
 	all := definitions()
 	for _, from := range sources {
-		c.Doubts = append(c.Doubts, from.doubts...)
 		for i := range all {
 			text, ok := from.values[all[i].name]
 			if !ok {

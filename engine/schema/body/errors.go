@@ -25,8 +25,8 @@ func (p *parser) report(at token, detail string) {
 // cause looks for what has led to an error, because the parser may notice that only some tokens later.
 func (p *parser) cause(at token, detail string) (token, string) {
 	for i, t := range p.whole {
-		if f := misread(p.whole, i); f.odds == certain {
-			return t, f.detail
+		if mistake := misread(p.whole, i); mistake != "" {
+			return t, mistake
 		}
 	}
 	if p.source.Joined(tree.Mark{Line: at.line, Column: at.column}) {

@@ -13,26 +13,20 @@ import (
 // Review finds expressions that CEL reads in another way than people do. It is for text on its way to a log.
 // What a log already has keeps its meaning, so no compiler and no outcome may depend on a review.
 type Review struct {
-	Mistakes tree.Problems // reasons to refuse the text
-	Doubts   tree.Problems // warnings, because it may be intended
+	Mistakes tree.Problems // reasons to refuse the text; each names a spelling for what may be intended
+	Kept     tree.Problems // the mistakes that Stored has too
 
-	// Stored is the JSON of the document that the text replaces. Its mistakes are only doubts, so that they
-	// hold up no other change.
+	// Stored is the JSON of the document that the text replaces. Its mistakes hold up no other change.
 	Stored []byte
-	// RunsAtOnce says that a warning would come too late, so that a likely mistake is refused too.
-	RunsAtOnce bool
 
 	stored map[string]bool // the texts in Stored
 }
 
 // Document reviews a document. Its expressions are at and below some places, in which * means every key or index.
 func (r *Review) Document(root *tree.Node, places ...string) {
-	top := tree.Root(root, &r.Doubts)
+	top := tree.Root(root, &r.Mistakes)
 	walk(top, "", func(at tree.Cursor, _ string) {
-		if at.Node.Doubt == noDivision && r.RunsAtOnce { // the steps of a body have lost its comments
-			at.Problems = &r.Mistakes
-		}
-		if at.Node.Doubt != "" {
+		if at.Node.Doubt != "" { // it is about comments and spelling, which Stored has lost
 			at.Fail(tree.Invalid, "%s", at.Node.Doubt)
 		}
 	})
@@ -41,9 +35,9 @@ func (r *Review) Document(root *tree.Node, places ...string) {
 	}
 }
 
-// ReviewText reviews an expression that stands alone, and runs at once.
+// ReviewText reviews an expression that stands alone.
 func ReviewText(text string) *Review {
-	r := &Review{RunsAtOnce: true}
+	r := new(Review)
 	r.text(text)
 	return r
 }
@@ -65,7 +59,7 @@ func (r *Review) text(text string) {
 
 // Warnings returns all findings as text, for a caller that refuses none or has found no mistake.
 func (r *Review) Warnings() (texts []string) {
-	for _, p := range slices.Concat(r.Mistakes.List(), r.Doubts.List()) {
+	for _, p := range slices.Concat(r.Mistakes.List(), r.Kept.List()) {
 		texts = append(texts, p.String())
 	}
 	return texts
@@ -111,25 +105,6 @@ func (r *Review) isStored(text string) bool {
 	return r.stored[text]
 }
 
-// finding is what a token was probably not meant to say. Its detail is empty if the token is sound.
-type finding struct {
-	detail string
-	odds   odds
-}
-
-// odds say how sure it is that a finding is a mistake.
-type odds uint8
-
-const (
-	possible odds = iota // it gets a warning
-	likely               // it is refused where a warning would come too late
-	certain              // it is refused
-)
-
-func (r *Review) refuses(f finding) bool {
-	return f.odds == certain || f.odds == likely && r.RunsAtOnce
-}
-
 func (r *Review) expression(at tree.Cursor, key string) {
 	text := at.Node.Text
 	isNamed := key == "topic" || key == "consumer" || key == "task"
@@ -141,25 +116,23 @@ func (r *Review) expression(at tree.Cursor, key string) {
 	for _, c := range comments {
 		switch {
 		case tree.HiddenLineEnd(c.text) >= 0:
-			r.report(at, c, finding{hiddenLineEnd, certain})
+			r.report(at, c, hiddenLineEnd)
 		case c.text[0] != '#' || isNamed:
 		case len(tokens) == 0:
-			r.report(at, c, finding{"this is an expression, which can't begin with #" + tree.QuotingHint(text), certain})
+			r.report(at, c, "this is an expression, which can't begin with #"+tree.QuotingHint(text))
 		default:
-			r.report(at, c, finding{"# begins a comment only in a body; write // in an expression" + tree.QuotingHint(text), certain})
+			r.report(at, c, "# begins a comment only in a body; write // in an expression"+tree.QuotingHint(text))
 		}
 	}
 	var open []string // the brackets around a token
 	for i, t := range tokens {
-		f := misread(tokens, i)
+		mistake := misread(tokens, i)
 		if len(open) > 0 && open[len(open)-1] == "{" && isBareKey(tokens, i) {
-			f = bareKey(tokens[i:])
-		}
-		if f.detail != "" {
-			r.report(at, t, f)
+			mistake = fmt.Sprintf("this key is the value of %s, not its name; write '%[1]s' for the name, or (%[1]s) for the value", t.text)
 		}
 		switch {
-		case r.refuses(f):
+		case mistake != "":
+			r.report(at, t, mistake)
 			return // the rest may be a comment or a text
 		case t.opens():
 			open = append(open, t.text)
@@ -169,14 +142,24 @@ func (r *Review) expression(at tree.Cursor, key string) {
 	}
 }
 
-func (r *Review) report(at tree.Cursor, t token, f finding) {
-	at.Problems = &r.Doubts
-	if r.refuses(f) && !r.isStored(at.Node.Text) {
-		at.Problems = &r.Mistakes
+// Add adds a mistake that somebody else has found in the expression at a place.
+func (r *Review) Add(at tree.Cursor, detail string) {
+	at.Problems = r.listFor(at.Node.Text)
+	at.Fail(tree.Invalid, "%s", detail)
+}
+
+func (r *Review) listFor(text string) *tree.Problems {
+	if r.isStored(text) {
+		return &r.Kept
 	}
+	return &r.Mistakes
+}
+
+func (r *Review) report(at tree.Cursor, t token, detail string) {
+	at.Problems = r.listFor(at.Node.Text)
 	if at.Problems.Len() < tree.MaxProblems {
 		snippet := tree.Snippet(strings.Split(at.Node.Text, "\n")[t.line-1], t.column)
-		at.Report(tree.Problem{Fault: tree.Invalid, Detail: f.detail, Snippet: snippet, Within: tree.Within{Line: t.line, Column: t.column}})
+		at.Report(tree.Problem{Fault: tree.Invalid, Detail: detail, Snippet: snippet, Within: tree.Within{Line: t.line, Column: t.column}})
 	}
 }
 
@@ -240,34 +223,29 @@ func (t token) seemsDivided() bool {
 	return divisor.MatchString(t.comment) && !isProse(t.comment)
 }
 
-// misread judges a token by its neighbours.
-func misread(tokens []token, i int) finding {
+// misread says what a token was probably not meant to say, going by its neighbours. It returns "" for a sound one.
+func misread(tokens []token, i int) string {
 	t, next := tokens[i], tokenAt(tokens, i+1)
 	first, _ := utf8.DecodeRuneInString(t.text)
 	switch {
 	case tree.Lookalike(first) != "":
-		return finding{tree.Lookalike(first), certain}
+		return tree.Lookalike(first)
 	case t.kind == unclosed && strings.ContainsAny(t.text, "‘’“”"):
-		return finding{"a curly quote doesn't close a text; write straight quotes, as in 'paid'", certain}
+		return "a curly quote doesn't close a text; write straight quotes, as in 'paid'"
 	case t.text == "-" && next.text == "-" && next.gap == "":
-		after := tokenAt(tokens, i+2)
-		followsValue := t.gap != "" && tokenAt(tokens, i-1).endsOperand()
-		if followsValue || after.gap != "" || after.text == "" {
-			return finding{twoMinuses, certain}
-		}
-		return finding{twoMinuses, possible} // a program may write a--1
+		return twoMinuses
 	case t.text == "/" && next.text == "*":
-		return finding{"/* begins no comment here; write a comment with //", certain}
+		return "/* begins no comment here; write a comment with //"
 	case t.isText() && next.isText() && next.gap == "" && next.text[0] == t.lastByte():
-		return finding{"a doubled quote ends the text and begins another; " + quoteSpelling(t), certain}
+		return "a doubled quote ends the text and begins another; " + quoteSpelling(t)
 	case t.isText() && next.kind == word && next.gap == "" && tokens[len(tokens)-1].kind == unclosed && !continuesCode(next.text):
-		return finding{"a quote within the text ends it; " + quoteSpelling(t), certain}
+		return "a quote within the text ends it; " + quoteSpelling(t)
 	case t.seemsDivided():
-		return finding{noDivision, likely}
+		return noDivision
 	case t.kind == constant:
 		return misreadConstant(tokens[i:])
 	}
-	return finding{}
+	return ""
 }
 
 func (t token) lastByte() byte { return t.text[len(t.text)-1] }
@@ -285,25 +263,25 @@ func quoteSpelling(text token) string {
 	return `write it like "it's" or 'it\'s'`
 }
 
-func misreadConstant(tokens []token) finding {
+func misreadConstant(tokens []token) string {
 	text := tokens[0].text
 	if tree.JoinsTexts(text) {
-		return finding{`curly quotes don't end a text, so this is only one; write straight quotes, or escapes such as \u2019 if they are intended`, likely}
+		return `curly quotes don't end a text, so this is only one; write straight quotes, or escapes such as \u2019 if they are intended`
 	}
 	if i := strings.IndexAny(text, unseen); i >= 0 {
 		r, _ := utf8.DecodeRuneInString(text[i:])
-		return finding{fmt.Sprintf(`%s, or write \u%04x if the text needs it`, tree.Lookalike(r), r), possible}
+		return fmt.Sprintf(`%s, or write \u%04x if the text needs it`, tree.Lookalike(r), r)
 	}
 	for _, t := range tokens[1:min(5, len(tokens))] {
 		text += t.gap + t.text
 	}
 	if detail := tree.SplitNumber(text); detail != "" {
-		return finding{detail, likely}
+		return detail
 	}
 	if bareDate.MatchString(text) {
-		return finding{fmt.Sprintf("%s is a subtraction; write date('%[1]s')", text), likely}
+		return fmt.Sprintf("%s is a subtraction; write date('%[1]s')", text)
 	}
-	return finding{}
+	return ""
 }
 
 // isBareKey reports whether a token in a map is a whole key, and a name.
@@ -311,18 +289,4 @@ func isBareKey(tokens []token, i int) bool {
 	t, before := tokens[i], tokens[i-1].text
 	isName := t.kind == word && t.text != "true" && t.text != "false"
 	return isName && (before == "{" || before == ",") && tokenAt(tokens, i+1).text == ":"
-}
-
-func bareKey(entry []token) finding {
-	name, last := entry[0].text, 2
-	for tokenAt(entry, last+1).text == "." {
-		last += 2
-	}
-	after := tokenAt(entry, last+1).text
-	repeatsName := tokenAt(entry, last).text == name && (after == "," || after == "}")
-	detail := fmt.Sprintf("this key is the value of %s, not its name; write '%[1]s' for the name, or (%[1]s) for the value", name)
-	if repeatsName {
-		return finding{detail, likely}
-	}
-	return finding{detail, possible}
 }

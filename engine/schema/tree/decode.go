@@ -39,20 +39,33 @@ func DecodeYAML(src []byte) (*yaml.Node, *Problem) {
 	return doc, p
 }
 
+// DecodeStrictYAML is [DecodeYAML] for a document that takes effect. It refuses the first of the [Doubts].
+func DecodeStrictYAML(src []byte) (*yaml.Node, *Problem) {
+	doc, typed, p := load(src)
+	if doubts := doubtsIn(typed); doubts != nil {
+		return nil, &doubts[0]
+	}
+	return doc, p
+}
+
 // Doubts returns the warnings about YAML that may mean something else than it shows. A document that
-// can't be read has none. They are for [DecodeYAML] and [YAMLToJSON]; [Parse] keeps them in its nodes.
+// can't be read has none. They are for [DecodeYAML]; [Parse] keeps them in its nodes, for a review to refuse.
 func Doubts(src []byte) (warnings []string) {
 	_, typed, _ := load(src)
+	for _, p := range doubtsIn(typed) {
+		warnings = append(warnings, p.String())
+	}
+	return warnings
+}
+
+func doubtsIn(typed map[*yaml.Node]typing) []Problem {
 	var doubts []Problem
 	for _, t := range typed {
 		if t.doubt != nil {
 			doubts = append(doubts, *t.doubt)
 		}
 	}
-	for _, p := range (&Problems{list: doubts}).List() {
-		warnings = append(warnings, p.String())
-	}
-	return warnings
+	return (&Problems{list: doubts}).List()
 }
 
 // load is the only way from YAML to nodes.

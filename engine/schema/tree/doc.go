@@ -11,7 +11,7 @@
 //
 // One function loads all YAML (decode.go). It compares the library's nodes with the typed text
 // (layout.go), and refuses what YAML has dropped or joined against its author's intention (misread.go).
-// Text that may be intended only gets a warning: see [Doubts].
+// Text that may be intended is refused only where a document takes effect: see [Doubts].
 //
 // [Node.AppendCanonical] writes a tree as JSON with sorted keys. Equal documents have the same
 // canonical text, in whatever form they were written.

@@ -35,7 +35,7 @@ func Scalar(y *yaml.Node) (*Node, error) {
 // YAMLToJSON converts a document that may have aliases and merge keys. The limits apply to the
 // expanded document.
 func YAMLToJSON(src []byte, lim Limits) ([]byte, *Problem) {
-	doc, p := DecodeYAML(src)
+	doc, p := DecodeStrictYAML(src)
 	switch {
 	case p != nil:
 		return nil, p

@@ -120,6 +120,9 @@ func (ps *Problems) None() bool { return len(ps.list) == 0 }
 // Len returns the number of problems so far.
 func (ps *Problems) Len() int { return len(ps.list) }
 
+// All returns the problems that were kept, which may be more than MaxProblems.
+func (ps *Problems) All() []Problem { return ps.list }
+
 // Noted returns up to MaxProblems problems in the order in which they were found. It is
 // for generated texts, whose order has no meaning for users.
 func (ps *Problems) Noted() []Problem { return ps.list[:min(len(ps.list), MaxProblems)] }

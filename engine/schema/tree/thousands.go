@@ -58,8 +58,8 @@ func (r *proofreader) doubtSplitNumber(parent *yaml.Node, i int, at *Path) {
 	}
 }
 
-// DoubtPoint adds a problem for a number like 1.000. It is for the warnings about places that want a whole number.
-func (c Cursor) DoubtPoint() {
+// RefusePoint adds a problem for a number like 1.000. It is for the review of places that want a whole number.
+func (c Cursor) RefusePoint() {
 	if !c.Here() || !groupedByPoint.MatchString(c.Node.written) {
 		return
 	}

@@ -118,6 +118,9 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 		if err := pl.checkSatisfiable(cat, p); err != nil {
 			return result, err
 		}
+		if mistakes := pl.newMistakes(cat, p); mistakes != nil {
+			return result, catalog.InvalidDocument("the policy", mistakes)
+		}
 	}
 	if put.DryRun || same {
 		if !put.Only.Holds(row.Version) {

@@ -11,12 +11,11 @@ import (
 // warningsInCluster says what a policy does beside the cluster's other policies and groups that its author may not expect.
 func (pl *Placer) warningsInCluster(cat *catalog.Catalog, p *policy.Policy) []string {
 	set := pl.PolicySet().With(p)
-	var groups []policy.Group
 	var copies, spares []*policy.Input
 	movesData := false
 	for _, g := range cat.Groups {
 		in := pl.idealCopyInput(cat, g)
-		groups, copies = append(groups, in.Group), append(copies, in)
+		copies = append(copies, in)
 		if g.Settings().Moves != settings.MovesManual {
 			spare := *in
 			_, spare.Candidates = pl.idealCandidates(cat, g.Name)
@@ -26,7 +25,7 @@ func (pl *Placer) warningsInCluster(cat *catalog.Catalog, p *policy.Policy) []st
 			movesData = true
 		}
 	}
-	warnings := set.Displacements(p.Name, groups)
+	var warnings []string
 	if list := set.Unsatisfied(p.Name, copies); len(list) > 0 {
 		warnings = append(warnings, "no copy can be created or replaced until a node meets the requirements: "+list[0].String())
 	} else if list := set.Unsatisfied(p.Name, spares); len(list) > 0 {

@@ -19,6 +19,7 @@ import (
 const (
 	maxBrokenRoles      = 8
 	maxBrokenRoleLength = 300 // characters; enough for a namesake and its remedy
+	maxEditLength       = 600 // characters; the edit comes last
 )
 
 // roleSurvey holds a replica's last check of the roles, and what that was based on.
@@ -52,6 +53,7 @@ func (c *Replica) BrokenRoles() api.BrokenRoles {
 		s.running = true
 		c.set.Self.GoUnlessStopping(func() {
 			broken := basis.broken(c.Group, d.Roles)
+			basis.addEdits(&broken, c.Group, d.Roles)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.running, s.roles, s.basis, s.broken = false, d.Roles, basis, broken
@@ -82,6 +84,26 @@ func (b roleBasis) broken(group string, roles []callers.Role) (found api.BrokenR
 		}
 	}
 	return found
+}
+
+// addEdits adds the stored schema and the roles that would be refused as new text.
+func (b roleBasis) addEdits(to *api.BrokenRoles, group string, roles []callers.Role) {
+	add := func(edit api.NeededEdit, first string, places int) {
+		if len(to.Edits) == maxBrokenRoles {
+			to.MoreEdits++
+			return
+		}
+		edit.Detail, edit.Others = fmt.Sprintf("%.*s", maxEditLength, first), places-1
+		to.Edits = append(to.Edits, edit)
+	}
+	if mistakes := program.Mistakes(b.schema); mistakes != nil {
+		add(api.NeededEdit{}, b.schema.Doc.Locate(mistakes)[0].String(), len(mistakes))
+	}
+	for _, stored := range roles {
+		if edits := editsOfRole(stored, group, b.schema); edits != nil {
+			add(api.NeededEdit{Role: stored.Name, Version: stored.Version}, edits[0], len(edits))
+		}
+	}
 }
 
 func (b roleBasis) describe(r callers.Role, first tree.Problem) api.BrokenRole {

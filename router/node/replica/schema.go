@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
@@ -35,6 +36,10 @@ func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaR
 	if put.Language != 0 {
 		return c.switchLanguage(ctx, put)
 	}
+	return c.replaceSchema(ctx, put)
+}
+
+func (c *Replica) replaceSchema(ctx context.Context, put api.SchemaPut) (api.SchemaResult, error) {
 	doubt := error(nil) // an attempt may have been applied
 	var first rehearsal
 	for attempt := 0; ; attempt++ {
@@ -134,6 +139,7 @@ type rehearsal struct {
 	moved    bool   // only its files or lines differ from the current schema
 	changed  bool   // it differs from the current schema
 	base     uint64 // the current schema's version, or 0
+	language uint32 // that the group will have
 	begun    uint64 // the number of multi-step changes so far
 	underWay uint64 // the change in progress, if it has the same document
 	ends     []engine.ChangeEnd
@@ -166,7 +172,7 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 		return rehearsal{}, err
 	}
 	defer view.Close()
-	doc := rehearsal{base: view.Position().Schema}
+	doc := rehearsal{base: view.Position().Schema, language: cmp.Or(put.Language, view.Position().Language)}
 	if doc.base == 0 {
 		view.ExpectFormat(c.set.Catalog.ClusterFormat())
 	}
@@ -188,7 +194,7 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 				return doc, err
 			}
 			// The client that started the change accepted its plan. This one may not know of it.
-			r := view.Rehearse(doc.parsed, rehearsedRows, ctx.Done())
+			r := doc.tryIn(ctx, view, rehearsedRows)
 			if r.Err != nil {
 				return doc, cmp.Or(ctx.Err(), r.Err)
 			}
@@ -205,12 +211,18 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 	if doc.parsed, err = c.parseSchema(&put, current); err != nil {
 		return doc, err
 	}
-	r := view.Rehearse(doc.parsed, limit, ctx.Done())
+	r := doc.tryIn(ctx, view, limit)
+	if r.Err == nil && r.Problems == nil {
+		kept, err := c.review(view.Compiled(), r.Next, &put)
+		if err != nil {
+			return doc, err
+		}
+		r.Plan.Warnings = append(r.Plan.Warnings, kept...)
+	}
 	doc.changed, doc.moved = r.Changed, !r.Changed && doc.annexed && current != nil && current.Moved(doc.parsed)
 	if doc.plan, err = c.planOf(view, &r, &put); err != nil {
 		return doc, err
 	}
-	doc.plan.Warnings = append(doc.plan.Warnings, doubtsOf(doc.parsed)...)
 	if put.DryRun {
 		if doc.held, err = c.schemaHeld(view, put, r.Changed); err != nil {
 			return doc, err
@@ -232,6 +244,14 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 	return doc, c.objection(&doc, &put, view.Position().Revision)
 }
 
+// tryIn rehearses the parsed document, with the switch of the language if there is one.
+func (r *rehearsal) tryIn(ctx context.Context, view *partition.View, rows uint64) engine.Rehearsal {
+	if present := view.Compiled(); present != nil && r.language != present.Language {
+		return view.RehearseSwitch(r.parsed, r.language, rows, ctx.Done())
+	}
+	return view.Rehearse(r.parsed, rows, ctx.Done())
+}
+
 // join accepts the document of the change in progress and rejects any other.
 func (c *Replica) join(doc *rehearsal, put api.SchemaPut, status *engine.ChangeStatus, present []byte) error {
 	coming, err := schema.Reparse(present)
@@ -244,11 +264,19 @@ func (c *Replica) join(doc *rehearsal, put api.SchemaPut, status *engine.ChangeS
 		return err
 	case put.IfMatch != 0 && put.IfMatch != precondition(doc.base):
 		return c.versionMismatch(put.IfMatch, doc.base)
-	case !parsed.Same(coming):
+	case !parsed.Same(coming), put.Language != 0 && !c.changesTo(put.Language):
 		return &api.Problem{Code: engine.CodeInProgress, Group: c.Group, Detail: status.Sentence(), Change: c.changeOf(status)}
 	}
 	doc.parsed, doc.changed, doc.underWay = parsed, true, status.ID
 	return nil
+}
+
+// changesTo reports whether the group has a language once the change in progress has ended.
+func (c *Replica) changesTo(language uint32) bool {
+	if change, _ := c.State.Change(); change != nil {
+		return change.Language == language
+	}
+	return c.State.Position().Language == language
 }
 
 func (c *Replica) invalidSchema(problems []schema.Problem) error {
@@ -292,8 +320,8 @@ func (c *Replica) refused(o *outcome.Outcome) error {
 	return p
 }
 
-// switchLanguage changes the group's language version. The schema must stay the same, so that the
-// switch is atomic. It fails if a replica's node is silent or lacks the version, because that
+// switchLanguage changes the group's language version. Before lang.SafetyVersion, the schema must stay
+// the same. It fails if a replica's node is silent or lacks the version, because that
 // replica would stop at the switch.
 func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.SchemaResult, error) {
 	none := api.SchemaResult{}
@@ -308,6 +336,13 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 	switch {
 	case problems != nil:
 		return none, c.invalidSchema(problems)
+	case switchesInOneStep(&put, doc, present):
+		if err := c.set.Hooks.CheckLanguage(c.Group, put.Language); err != nil {
+			return none, invalid(err.Error())
+		}
+		return c.replaceSchema(ctx, put)
+	case put.DryRun:
+		return none, invalid("language: the group has no schema yet, and its first one gets the language of new groups")
 	case put.IfMatch != 0 && put.IfMatch != precondition(at.Schema):
 		return none, c.versionMismatch(put.IfMatch, at.Schema)
 	case present == nil || string(doc.Canonical()) != string(present.Doc.Canonical()):
@@ -322,7 +357,11 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 		return none, invalid(err.Error())
 	}
 	planned, err := c.rehearseWith(ctx, &put, present.Version, func(v *partition.View) engine.Rehearsal {
-		return v.RehearseLanguage(put.Language, ctx.Done())
+		r := v.RehearseLanguage(put.Language, ctx.Done())
+		if r.Err == nil && r.Next != nil && put.Language >= lang.SafetyVersion {
+			_, r.Err = c.review(present, r.Next, &put)
+		}
+		return r
 	})
 	if err != nil {
 		return none, err

@@ -2,8 +2,10 @@ package replica
 
 import (
 	"context"
+	"crypto/rand"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 	"lockstep/router/api"
 	"lockstep/router/order"
@@ -30,22 +32,15 @@ func (c *Replica) parseSchema(put *api.SchemaPut, present *schema.Document) (*sc
 	return doc, nil
 }
 
-// doubtsOf warns of text that may mean something else than it shows. The command line names its files,
-// and has shown their warnings itself.
-func doubtsOf(doc *schema.Document) (warnings []string) {
-	for _, p := range doc.Review(doc).Doubts.List() {
-		if p.File == "" {
-			warnings = append(warnings, p.String())
-		}
-	}
-	return warnings
-}
-
 // entry returns the entry that applies a rehearsed document.
 func (r *rehearsal) entry() *entry.Schema {
 	e := &entry.Schema{Document: r.parsed.Canonical(), IfMatch: precondition(r.base), IfBegun: r.begun + 1}
 	if r.annexed {
 		e.Document = r.parsed.Stored()
+	}
+	if r.base != 0 && r.language >= lang.SafetyVersion {
+		e.Language = r.language
+		_, _ = rand.Read(e.Seed[:]) // it never fails
 	}
 	return e
 }

@@ -216,7 +216,6 @@ func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem 
 	if err != nil {
 		return router.ProblemOf(err)
 	}
-	status.Warnings = append(status.Warnings, tree.Doubts(rq.Body())...)
 	return answerTask(rq, storedStatus(created), status)
 }
 

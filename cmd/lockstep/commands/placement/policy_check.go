@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -44,13 +43,18 @@ Exit codes: 0 all are valid, 1 at least one is not.`,
 				if problems == nil {
 					problems = p.Mistakes("")
 				}
+				if problems == nil {
+					for _, text := range together.With(p).Displacements(p.Name, nil) {
+						problems = append(problems, policy.Problem{Pointer: "require", Detail: text})
+					}
+				}
 				if problems != nil {
 					wrong = append(wrong, cli.ProblemsOf(file, problems))
 					continue
 				}
 				fmt.Fprintf(a.Out, "%s: correct\n", file)
 				together = together.With(p)
-				for _, w := range slices.Concat(p.Warnings, together.Displacements(p.Name, nil)) {
+				for _, w := range p.Warnings {
 					fmt.Fprintf(a.Out, "  warning: %s\n", w)
 				}
 			}

@@ -47,9 +47,6 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 		if described && err != nil {
 			return cli.Usagef("%s: %w", args[1], err)
 		}
-		if sendsJSON := described || d["program"] != nil; sendsJSON { // otherwise the node warns
-			showDoubts(a, doc)
-		}
 		if described {
 			doc, _ = json.Marshal(d) // it was decoded from JSON
 		}

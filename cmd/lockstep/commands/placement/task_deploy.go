@@ -174,7 +174,6 @@ func (f *deployFlags) base(a *cli.App, former *formerTask, proven client.TaskDef
 		if d, _, err = definitionIn(doc); err != nil {
 			return nil, cli.Usagef("%s: %w", f.definition, err)
 		}
-		showDoubts(a, doc)
 	} else if proven != nil {
 		d = proven
 	}

@@ -218,8 +218,3 @@ func showKept(a *cli.App, before, after map[string]string) {
 		fmt.Fprintln(a.Err, cli.Plain("= kept: "+strings.Join(kept, ", ")))
 	}
 }
-
-// showDoubts prints the warnings about the YAML of a definition.
-func showDoubts(a *cli.App, doc []byte) {
-	showWarnings(a, &client.Task{Warnings: tree.Doubts(doc)})
-}

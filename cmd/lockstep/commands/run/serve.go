@@ -112,9 +112,6 @@ func serve(ctx context.Context, a *cli.App, cfg settings.Config, read func() (se
 	if warning := cfg.FastTicksWarning(); warning != "" {
 		log.Warn("this node is unsafe", "why", warning)
 	}
-	for _, doubt := range cfg.Doubts {
-		log.Warn("a setting may mean something else than it shows", "why", doubt)
-	}
 	for _, which := range cfg.Overridden {
 		log.Info("a setting is given twice", "which", which)
 	}
@@ -224,7 +221,7 @@ func checkConfig(ctx context.Context, a *cli.App, cfg settings.Config) error {
 	if warning := cfg.FastTicksWarning(); warning != "" {
 		found.Notes = append(found.Notes, warning)
 	}
-	for _, note := range append(found.Notes, cfg.Doubts...) {
+	for _, note := range found.Notes {
 		fmt.Fprintln(a.Out, "Note:", note)
 	}
 	if len(found.Wrong) > 0 {

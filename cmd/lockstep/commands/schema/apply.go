@@ -56,7 +56,7 @@ the other. If it stops, repeat it. "schema check" names the groups that lag.`,
 	consentFlags(c, &option)
 	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "check against the current schema and change nothing")
 	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the current schema has this `ETAG`")
-	c.Flags().Uint32Var(&option.Language, "language", 0, "switch the unchanged schema to this language `VERSION`, which every copy must support")
+	c.Flags().Uint32Var(&option.Language, "language", 0, "also switch to this language `VERSION`, which every copy must support")
 	c.Flags().BoolVar(&option.UpdateTimeZones, "update-time-zones", false, "replace the stored rules of time_zones where the node has newer ones")
 	return c
 }

@@ -11,7 +11,6 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
-	"lockstep/cmd/lockstep/schematest"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -55,20 +54,23 @@ func findingsOf(file string, problems []schema.Problem) []finding {
 }
 
 // examine compiles a document locally. Only a valid one has warnings. strict makes them problems, except
-// those of totals: a sum of the top ten rows is correct, and has always passed.
+// those of totals: a limit that only guards a sum is correct, and has always passed.
 func examine(src []byte, strict bool) (problems, warnings []schema.Problem, err error) {
 	env, err := lang.NewEnv()
 	if err != nil {
 		return nil, nil, fmt.Errorf("making the language's environment: %w", err)
 	}
 	compiled, problems := schemachange.Build(env, nil, src)
+	if len(problems) == 0 {
+		problems = program.Mistakes(compiled)
+	}
 	if len(problems) > 0 {
 		return problems, nil, nil
 	}
 	if strict {
-		return schematest.Warnings(compiled), program.CutTotals(compiled), nil
+		return program.Warnings(compiled), program.CutTotals(compiled), nil
 	}
-	return nil, append(schematest.Warnings(compiled), program.CutTotals(compiled)...), nil
+	return nil, append(program.Warnings(compiled), program.CutTotals(compiled)...), nil
 }
 
 // read reads a schema. If that fails, programs get the reason like any other mistake.

@@ -39,7 +39,10 @@ always has the type of its expression, and a scan with count counts all rows.
 
 From version 9 on, fold treats composed and decomposed text alike. The switch computes the columns,
 indexes and checks that use it again, while the group keeps working. It fails if two rows would
-collide in a unique index. It continues after --timeout; repeat the command to wait for it.`,
+collide in a unique index. It continues after --timeout; repeat the command to wait for it.
+
+Version 10 needs the edits that "lockstep status" names for the schema and for roles.
+"lockstep schema apply GROUP FILE --language 10" switches with an edited schema in one step.`,
 		Example: "  lockstep schema upgrade --all",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {

@@ -15,7 +15,6 @@ import (
 	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
-	"lockstep/cmd/lockstep/schematest"
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/program"
@@ -150,12 +149,14 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 	}
 	p.schemas[c.Name] = compiled
 	if compiled != nil {
-		for _, w := range append(schematest.Warnings(compiled), program.CutTotals(compiled)...) {
+		for _, w := range append(program.Warnings(compiled), program.CutTotals(compiled)...) {
 			c.Warnings = append(c.Warnings, c.is.problems([]tree.Problem{w}).Error())
 		}
 	}
 	if mistakes := schema.Mistakes(c.is.source); mistakes != nil {
 		problems = mistakes
+	} else if compiled != nil && c.was == nil {
+		problems = program.Mistakes(compiled)
 	}
 	if c.was == nil && problems != nil {
 		return c.is.problems(problems)

@@ -101,7 +101,6 @@ func (o *object) asJSON() ([]byte, error) {
 	if p != nil {
 		return nil, o.problems([]tree.Problem{*p})
 	}
-	o.doubts = tree.Doubts(o.source)
 	return raw, nil
 }
 

@@ -62,8 +62,6 @@ type object struct {
 	series string    // in a folder: the series whose file describes it
 	folded []*object // in an export: the equal objects of a series' groups that it stands for
 
-	doubts []string // about the YAML of a source that no node will see
-
 	paused bool            // a consumer or mirror of the cluster
 	moved  client.Position // where a seek has put a consumer of the cluster
 }

@@ -233,7 +233,6 @@ func (p *Plan) check(ctx context.Context, c *Change, missing []string) error {
 	if err := p.checkSettled(c); err != nil {
 		return err
 	}
-	c.warn(c.is.doubts...)
 	err := map[string]func(context.Context, *Change) error{
 		kindGroup: p.group, kindSchema: p.schema, kindRole: p.role, kindPolicy: p.policy, kindConsumer: p.consumer, kindTask: p.task,
 	}[c.key().Kind](ctx, c)

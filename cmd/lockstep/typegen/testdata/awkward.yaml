@@ -78,7 +78,7 @@ procedures:
     params: {n: int, key: string}
     steps:
       - let: {n: params.n}
-    return: "{'by_text': {params.key: [n]}, 'by_number': {n: n}, 'mixed': [1, 'one'], 'gaps': [n, 0].map(i, when(i > 0, i)), 'never': null}"
+    return: "{'by_text': {params.key: [n]}, 'by_number': {(n): n}, 'mixed': [1, 'one'], 'gaps': [n, 0].map(i, when(i > 0, i)), 'never': null}"
   then:
     steps:
       - emit: {topic: events, value: "{'id': 1}"}

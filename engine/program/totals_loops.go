@@ -103,8 +103,11 @@ func localNames(steps []tree.Entry) (names []string) {
 // readsAt returns what the expressions at and below a place read, as in lang.Outline.
 func (f *flow) readsAt(at tree.Cursor) (reads []string) {
 	if at.Here() && at.Node.Kind == tree.String {
-		outline, _ := f.schema.env.Outline(at.Node.Text)
-		return outline.Reads
+		if _, known := f.reads[at.Node.Text]; !known {
+			outline, _ := f.schema.env.Outline(at.Node.Text)
+			f.reads[at.Node.Text] = slices.Clip(outline.Reads)
+		}
+		return f.reads[at.Node.Text]
 	}
 	for _, e := range at.Elements() {
 		reads = append(reads, f.readsAt(e)...)

@@ -16,8 +16,8 @@ type scanReview struct {
 	schema     *Compiled
 	procedures tree.Cursor
 	flows      map[*Program]*flow
-	reported   map[*tree.Node]bool
-	lists      map[*tree.Node]string // by scan: the name of the list that has an element for each of its rows
+	reported   map[*tree.Node]bool // nil: nothing is reported
+	reads      map[string][]string // by expression, because loops follow the same procedures again
 }
 
 // origins are the suspect scans and the params that a value is computed from. A scan has its
@@ -32,6 +32,13 @@ type flow struct {
 	result origins
 
 	spreads map[string]spread // by the param that drives it
+
+	// These are only for totals.
+	whole    map[*tree.Node]bool   // the scans of which a total needs every row, also in called procedures
+	lists    map[*tree.Node]string // by scan: the name of the list that has an element for each of its rows
+	counts   map[string]origins    // by variable: the lists whose sizes it is computed from
+	returned origins               // the lists whose sizes are in the result
+	handled  origins               // the lists that a loop goes through, or that are passed on
 }
 
 func (s *scanReview) of(p *Program) *flow {
@@ -43,14 +50,18 @@ func (s *scanReview) of(p *Program) *flow {
 
 func (s *scanReview) follow(program tree.Cursor, params []Param) *flow {
 	f := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}, result: origins{}, spreads: map[string]spread{}}
+	f.whole, f.lists, f.counts = map[*tree.Node]bool{}, map[*tree.Node]string{}, map[string]origins{}
+	f.returned, f.handled = origins{}, origins{}
 	for _, param := range params {
 		if param.Type.Kind >= lang.KJSON { // a scalar can't hold rows
 			f.names["params."+param.Name] = origins{param.Name: {}}
 		}
 	}
 	f.steps(program.Field("steps"))
-	f.totalsAt(program.Field("return"), false)
 	maps.Copy(f.result, f.from(program.Field("return")))
+	if f.totals != nil {
+		f.resultTotals(program.Field("return"))
+	}
 	return f
 }
 
@@ -100,6 +111,9 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		maps.Copy(f.result, f.from(body.Field("value")))
 	case "if":
 		before := maps.Clone(f.names)
+		if f.totals != nil {
+			f.trustIfBelowLimit(body.Field("expr"))
+		}
 		writes = f.steps(body.Field("then"))
 		then := maps.Clone(f.names)
 		if f.totals != nil {
@@ -117,7 +131,9 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		if writes = f.steps(body.Field("do")); writes && f.totals == nil {
 			f.drives(over, body.Path.String())
 		}
-		if f.totalsAt(body.Field("collect"), false); f.totals != nil {
+		if f.totals != nil {
+			maps.Copy(f.handled, over)
+			f.counts[written(body.Field("into"))] = f.totalsAt(body.Field("collect"))
 			maps.Copy(over, f.from(body.Field("collect")))
 		}
 		f.names[written(body.Field("into"))] = over
@@ -149,6 +165,7 @@ func leaves(steps tree.Cursor) bool {
 func (f *flow) call(body tree.Cursor) (writes bool) {
 	p := f.schema.calledBy(body)
 	callee, result := f.of(p), origins{}
+	maps.Copy(f.whole, callee.whole)
 	for _, param := range sortedNames(callee.loops) {
 		f.drives(f.from(body.Field("params").Field(param)), callee.loops[param])
 	}
@@ -191,14 +208,17 @@ func (f *flow) drives(over origins, loop string) {
 		switch scan := over[name]; {
 		case !scan.Here():
 			f.loops[name] = loop
-		case f.reported[scan.Node]:
 		case f.totals != nil:
-			f.reported[scan.Node] = true
+			f.whole[scan.Node] = true
 			f.warnOfCut(scan, loop)
-		default:
+		case !f.reported[scan.Node]:
 			f.reported[scan.Node] = true
-			scan.Fail(tree.Invalid, "this scan has no limit, and %s writes for each of its rows, so it will exceed the budget as %s grows; "+
-				`add a limit, or call a procedure once per row, by a schedule with over or by "lockstep schema run"`, loop, written(scan.Field("table")))
+			warnOfGrowth(scan, loop)
 		}
 	}
+}
+
+func warnOfGrowth(scan tree.Cursor, loop string) {
+	scan.Fail(tree.Invalid, "this scan has no limit, and %s writes for each of its rows, so it will exceed the budget as %s grows; "+
+		`add a limit, or call a procedure once per row, by a schedule with over or by "lockstep schema run"`, loop, written(scan.Field("table")))
 }
