@@ -73,7 +73,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 			clear(assumed)
 		} else if !a.unsettled || a.columns > maxColumns {
 			// In "?1 = 'all' or date(at) > ?1", the other use may keep a value from the comparison.
-			a.checks = slices.DeleteFunc(a.checks, func(c paramCheck) bool { return a.uses[c.param] > 1 })
+			a.checks = slices.DeleteFunc(a.checks, func(c paramCheck) bool { return a.uses[c.param] > 1 && !a.conversions[c.conversion].isAlwaysChecked })
 			if len(columns) == len(s.kinds) {
 				a.resultDecoders(columns)
 			}
@@ -282,6 +282,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		a.refuseNumbersBesideText(ordered, list)
 	}
 	if !keep {
+		a.refuseInstantsBesideNumbers(ordered, list)
 		a.loosenBesideColumn(list)
 	}
 	a.loosenBesideDoubles(list)

@@ -64,6 +64,10 @@ type conversion struct {
 	width int
 	// onlyText means that the value is only checked, and must not be a number.
 	onlyText bool
+	// noInstant means that the value is only checked, and must not be the text of a timestamp.
+	noInstant bool
+	// isAlwaysChecked means that a parameter is checked even if it has other uses.
+	isAlwaysChecked bool
 	// noTime means that the value is only checked, for a calculation.
 	noTime bool
 	// returned means that the result is used as a value, and not only compared.
@@ -131,6 +135,9 @@ func isLongInteger(text string) bool {
 func (c *conversion) apply(v value.Value) (value.Value, error) {
 	if c.onlyText && slices.Contains([]value.Kind{value.Int, value.Uint, value.Double}, v.Kind()) {
 		return value.Value{}, numberBesideText(c.name, "the parameter "+string(value.AppendText(nil, v)))
+	}
+	if c.noInstant {
+		return value.Value{}, refuseInstant(v)
 	}
 	if c.amongInts {
 		return amongInts(v, c.toward)

@@ -94,6 +94,10 @@ func (a *analysis) keepTypes(d *decoder, f form, name string) {
 	if first, second := f.lookalikes(); first != "" {
 		a.fail(invalid("%s mixes %s and %s, which can't be told apart in SQL: write cast(x as text) for both, or give each its own column", name, first, second))
 	}
+	if f.has(fromBytes) && !f.only(fromBytes) { // an answer has bytes as base64, which only the column's type tells from text
+		a.fail(invalid("%s mixes bytes and other values, which can't be told apart in an answer: "+
+			"write x'' for no bytes, cast(x as blob) or bytes(?) for the others, or give each its own column", name))
+	}
 	isDuration := f.includes(meansDuration)
 	switch {
 	case f.has(fromBool):

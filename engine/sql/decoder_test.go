@@ -67,6 +67,7 @@ func TestTypedExpressionsKeepTheirTypes(t *testing.T) {
 		"select doc ->> 'a' from t":                                                                 `string ["[1]"] [null]`,
 		"select took from t union select took from t order by 1":                                    `duration ["0.000000001s"] ["90s"]`,
 		"select doc from t where flag union all select took from t":                                 `any [{"a":[1]}] ["90s"] ["0.000000001s"]`,
+		"select coalesce(raw, x'') from t":                                                          `bytes ["AQ=="] [""]`,
 		"select timestamp('2026-03-01')":                                                            `timestamp ["2026-03-01T00:00:00Z"]`,
 
 		"with recursive r(d, n) as (select took, 0 from t where flag union all select d + d, n + 1 from r where n < 1) select d from r": `duration ["90s"] ["180s"]`,
@@ -85,6 +86,15 @@ func TestAnEarlierLanguageHasTypedExpressionsOnRequest(t *testing.T) {
 		lines, _, err := g.query(&Request{Text: "select max(took) from t"}, Options{TypedExpressions: typed})
 		if fmt.Sprint(lines) != want {
 			t.Errorf("with TypedExpressions %t, the statement gives %s, %v; want %s", typed, lines, err, want)
+		}
+	}
+}
+
+func TestBytesNeverArriveAsText(t *testing.T) {
+	g := groupOfEveryType(t)
+	for _, column := range []string{"coalesce(raw, '')", "coalesce(raw, note)", "iif(flag, raw, id)"} {
+		if got := g.typed("select " + column + " from t"); !strings.Contains(got, "mixes bytes and other values") {
+			t.Errorf("%s gives %s", column, got)
 		}
 	}
 }

@@ -222,8 +222,9 @@ func expressionChecks(column valueColumn) []valueCheck {
 	)
 }
 
-// lookAlikes are the types that SQL can't tell apart from each type, because it has their values in the same form.
+// lookAlikes are the types that SQL can't tell apart from each type, because it or an answer has their values in the same form.
 var lookAlikes = map[string][]string{
+	"bytes":    {"bool", "int", "uint", "double", "decimal", "string", "date", "timestamp", "duration", "json"},
 	"bool":     {"duration", "int", "uint", "double", "decimal"},
 	"duration": {"int", "uint", "double", "decimal"},
 	"string":   {"timestamp", "uint"},
