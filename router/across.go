@@ -86,6 +86,7 @@ func (a *acrossRequest) run(ctx context.Context) (p *api.Problem) {
 	for _, part := range doc.Parts {
 		t.Parts = append(t.Parts, driver.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
 	}
+	a.parsing.release()
 	r, err := a.srv.cfg.Across.Run(ctx, t)
 	if errors.Is(err, driver.ErrKeyReused) {
 		return keyReused(t.Who)

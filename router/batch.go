@@ -170,7 +170,7 @@ func (b *batch) start(l *batchLine, together *submission) {
 	c := s.getCall(rq.local, nil, deadline)
 	c.own = append(c.own[:0], l.document...)
 	c.raw, c.key, c.who, c.line = c.own, l.key, rq.Caller.Who(), l
-	l.call, c.from = c, rq.HTTP.RemoteAddr()
+	l.call, c.from, c.payer = c, rq.HTTP.RemoteAddr(), rq.Caller
 	s.metrics.inFlight.Add(1)
 	c.start(together)
 }

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/value"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/order"
 	"lockstep/router/windows"
 )
@@ -45,6 +46,8 @@ type call struct {
 
 	audited *api.AuditedBatch // usually nil
 	from    net.Addr
+	payer   *callers.Token // of compiling the document; may be nil
+	parsing *parseShare    // of the document
 
 	canonical value.Canonicalizer // its buffers are reused
 
@@ -106,6 +109,7 @@ func (s *Server) putCall(c *call) {
 	c.op, c.answer, c.heldSince, c.since, c.cleared, c.line = nil, order.Answer{}, time.Time{}, 0, false, nil
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
 	c.name, c.audited, c.from = entry.ID{}, nil, nil
+	c.payer, c.parsing = nil, nil
 	s.calls.Put(c)
 }
 
@@ -128,6 +132,9 @@ func (c *call) begin() step {
 	}
 	catalog := c.group.catalog()
 	typed, refusal := c.parse(catalog)
+	if typed.CompileCost > 0 {
+		c.srv.Spent(c.payer, typed.CompileCost)
+	}
 	if refusal != nil {
 		return c.refuseBySchema(refusal)
 	}

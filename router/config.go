@@ -120,6 +120,8 @@ type Config struct {
 	HeavyQueries int
 	// SQLMaxRows limits the rows that a SQL statement reads, unless its result is streamed.
 	SQLMaxRows int
+	// ParseBytes limits the memory of the large documents that are being parsed and compiled. Others wait.
+	ParseBytes int
 }
 
 // Defaults returns the production settings.
@@ -138,6 +140,7 @@ func Defaults() Config {
 		MaxConnsPerIP: 8192,
 		HeaderBytes:   16 << 10,
 		SQLMaxRows:    sql.DefaultMaxRows,
+		ParseBytes:    defaultParseBytes,
 		// Half of the processors are left to the log.
 		HeavyQueries: max(1, runtime.GOMAXPROCS(0)/2),
 	}
@@ -180,6 +183,9 @@ func (c *Config) Validate() error {
 	if c.SQLMaxRows < 0 {
 		return fmt.Errorf("router: SQLMaxRows is %d: give a positive number", c.SQLMaxRows)
 	}
+	if c.ParseBytes < 0 {
+		return fmt.Errorf("router: ParseBytes is %d: give a positive number", c.ParseBytes)
+	}
 	if c.HeaderBytes < 4<<10 {
 		return fmt.Errorf("router: HeaderBytes is %d: give at least 4096, so that ids and trace headers fit", c.HeaderBytes)
 	}
@@ -202,6 +208,7 @@ func (c Config) withDefaults() Config {
 	fill(&c.HeaderBytes, d.HeaderBytes)
 	fill(&c.HeavyQueries, d.HeavyQueries)
 	fill(&c.SQLMaxRows, d.SQLMaxRows)
+	fill(&c.ParseBytes, d.ParseBytes)
 	if c.Applied == nil {
 		c.Applied = func() uint64 { return 0 }
 	}

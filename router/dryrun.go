@@ -90,6 +90,7 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 		return p, false
 	}
 	typed, refusal := program.ParseTransaction(rq.body.b, v.Unguarded().Compiled())
+	s.Spent(rq.Caller, typed.CompileCost)
 	if refusal != nil {
 		return refusedRead(refusal)
 	}

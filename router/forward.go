@@ -48,6 +48,7 @@ func (rq *Request) Forward() *api.Problem {
 // forward sends the request to a node with a replica, or returns otherwise if it can't. A request
 // is forwarded at most once.
 func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
+	rq.parsing.release()
 	if rq.streamsSQL() {
 		return rq.sql.relayToAny(otherwise)
 	}

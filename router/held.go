@@ -94,6 +94,7 @@ func (c *call) refuseByWindow(closure *windows.Closure, now time.Time) step {
 
 // submit passes the call to the orderer. Windows no longer apply after that.
 func (c *call) submit() step {
+	c.parsing.release()
 	c.begun = true
 	c.named()
 	if c.req.Trace != nil {

@@ -2524,7 +2524,7 @@ components:
               name: {type: string}
               type: {type: string, enum: [bool, int, uint, double, decimal, string, bytes, date, timestamp, duration, json, any]}
         rows: {type: array, items: {type: array, items: {nullable: true}}}
-        warnings: {type: array, items: {type: string}, description: Arithmetic that uses only the year of a date}
+        warnings: {type: array, items: {type: string}, description: Only nodes of earlier releases send this. It names arithmetic that uses only the year of a date}
     RowOrPage:
       description: 'A row if the request has `key`, and otherwise a page. Only a row has `_revision`.'
       anyOf: [{$ref: '#/components/schemas/Row'}, {$ref: '#/components/schemas/Page'}]

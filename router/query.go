@@ -45,6 +45,7 @@ func (s *Server) runQuery(rq *Request, f *localGroup, v View) (_ queryResult, p 
 	turn := s.beginQuery(rq, f, v)
 	defer turn.end()
 	o.Poll = turn.poll
+	o.Compiled = func(cost uint64) { s.Spent(rq.Caller, cost) }
 	began := time.Now()
 	a, refusal, err := v.Query(rq.body.b, o)
 	turn.spend(a.Cost)
@@ -218,6 +219,7 @@ func (t *runningQuery) poll(used uint64) error {
 	if p := t.srv.heavyWindow(t.windows); p != nil {
 		return p
 	}
+	t.rq.parsing.release() // the heavyGate takes over
 	ctx, cancel := context.WithDeadline(t.srv.ctx, t.deadline)
 	defer cancel()
 	if p := t.srv.heavy.enter(ctx, t.group+" "+t.caller.Who().Name); p != nil {

@@ -151,6 +151,14 @@ func (s *Server) dispatch(rq *Request) *api.Problem {
 			return p
 		}
 	}
+	isForwardedUnread := where == Replica && rq.local == nil
+	if rq.body != nil && !isForwardedUnread {
+		var p *api.Problem
+		if rq.parsing, p = s.admitDocument(rq.Caller, rq.body.b, rq.Deadline); p != nil {
+			return p
+		}
+		defer rq.parsing.release()
+	}
 	if rq.has(Fresh) {
 		_ = rq.SyncCatalogBriefly()
 	}

@@ -62,10 +62,11 @@ type Server struct {
 	tlsListener atomic.Pointer[tlsListener] // nil without TLS
 	conns       connections
 
-	heavy  *heavyGate
-	usage  callers.Usage
-	spread spread.Spread // observations of other nodes as readers
-	hedge  spread.Hedge
+	parsing *parseGate
+	heavy   *heavyGate
+	usage   callers.Usage
+	spread  spread.Spread // observations of other nodes as readers
+	hedge   spread.Hedge
 
 	sqlPool  sql.Pool
 	sqlSlots sqlSlots
@@ -108,6 +109,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("router: Origins: %w", err)
 	}
 	s.conns.byHost = map[string]int{}
+	s.parsing = newParseGate(cfg.ParseBytes)
 	s.heavy = newHeavyGate(cfg.HeavyQueries)
 	s.sqlSlots = newSQLSlots(cfg.HeavyQueries)
 	s.watchTurns = make(chan struct{}, cfg.HeavyQueries)

@@ -150,6 +150,7 @@ func (st *statement) poll(cost uint64) error {
 }
 
 func (st *statement) becomeHeavy() error {
+	st.rq.parsing.release() // the heavyGate takes over
 	if p := st.srv.heavyWindow(st.group.Windows()); p != nil {
 		return p
 	}

@@ -247,7 +247,17 @@ func (st *stream) submit() { st.arrived.send(st.group) }
 
 // begin starts a line. In an ordered stream it waits for the result.
 func (st *stream) begin(line []byte) *call {
-	c := st.srv.getCall(st.group, nil, time.Now().Add(st.rq.Timeout))
+	deadline := time.Now().Add(st.rq.Timeout)
+	if len(line) > freeDocumentBytes { // it may wait
+		st.submit()
+	}
+	share, p := st.srv.admitDocument(st.rq.Caller, line, deadline)
+	if p != nil {
+		return st.refusedLine(p)
+	}
+	defer share.release()
+	c := st.srv.getCall(st.group, nil, deadline)
+	c.payer, c.parsing = st.rq.Caller, share
 	if c.who = st.rq.Caller.Who(); st.conn != nil {
 		c.from = st.conn.RemoteAddr()
 	}

@@ -89,6 +89,7 @@ func (s *Server) postWatch(rq *Request) *api.Problem {
 	if p := w.aside(w.parse); p != nil {
 		return p
 	}
+	rq.parsing.release() // watchTurns limits the runs
 	if rq.Timeout >= 20*watchGrid {
 		w.until = w.until.Add(-time.Duration(w.until.UnixNano()) % watchGrid)
 	}

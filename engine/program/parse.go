@@ -21,6 +21,9 @@ type Typed struct {
 	Proc   int    // index in Compiled.Procs, or -1 for inline steps
 	Params []byte // binary form, for the program's DecodeParams
 	Source []byte // inline: canonical JSON of steps, return and types, for Inline
+
+	// CompileCost is that of the steps that no cache had. It also comes with a refusal.
+	CompileCost uint64
 }
 
 // maxID is the maximum length of a transaction's id.
@@ -57,20 +60,27 @@ func ParseTransaction(raw []byte, c *Compiled) (Typed, *Refusal) {
 	if doc.batch != nil {
 		return p.importBatch(doc, c)
 	}
+	var cost uint64
+	doc.charge = func(more uint64) { cost += more }
 	program, done, refusal := c.inlineDocument(doc, lang.TxFull)
 	if refusal != nil {
-		return Typed{}, refusal
+		return Typed{CompileCost: cost}, refusal
 	}
 	fields, refusal := p.params(doc, program, true)
 	if refusal != nil {
-		return Typed{}, refusal
+		return Typed{CompileCost: cost}, refusal
 	}
-	return Typed{Keyed: doc.id, Proc: -1, Params: appendParams(nil, fields), Source: done.source}, nil
+	return Typed{Keyed: doc.id, Proc: -1, Params: appendParams(nil, fields), Source: done.source, CompileCost: cost}, nil
 }
 
 // ParseQuery reads and checks a query. It is a transaction document without an id, and
 // its steps or its procedure may only read.
 func ParseQuery(raw []byte, c *Compiled) (*Program, value.Value, *Refusal) {
+	return ParseChargedQuery(raw, c, nil)
+}
+
+// ParseChargedQuery is like ParseQuery, and calls charge before it compiles steps that no cache has.
+func ParseChargedQuery(raw []byte, c *Compiled, charge func(cost uint64)) (*Program, value.Value, *Refusal) {
 	p := c.getParser()
 	defer c.putParser(p)
 	doc, refusal := p.document(raw, false)
@@ -84,6 +94,7 @@ func ParseQuery(raw []byte, c *Compiled) (*Program, value.Value, *Refusal) {
 	case c == nil:
 		refusal = noSchema()
 	default:
+		doc.charge = charge
 		program, _, refusal = c.inlineDocument(doc, lang.TxQuery)
 	}
 	if refusal != nil {
@@ -312,6 +323,8 @@ type document struct {
 
 	body     jsontext.Value
 	expanded *tree.Node // the steps and the return that the body has become
+
+	charge func(cost uint64) // for compiling it; may be nil
 }
 
 // document splits a document into its fields and checks their types.

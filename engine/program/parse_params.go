@@ -125,6 +125,9 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (program *Progr
 		return nil, done, refusalOf(problems)
 	}
 	if done, refused = c.convert(doc, tx, source); refused == nil {
+		if doc.charge != nil && c.inline.get(tx, done.source) == nil {
+			doc.chargeCompiling(done.source)
+		}
 		program, refused = c.inlineIn(tx, done.source)
 	}
 	if misread := c.refuseMisread(program, source); misread != nil {
@@ -140,6 +143,15 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (program *Progr
 		refused.summarize()
 	}
 	return program, done, refused
+}
+
+// compiledByteCost is for each byte of an inline program, which is mostly names and punctuation. It decides no outcome.
+const compiledByteCost = 100
+
+func (d *document) chargeCompiling(source []byte) {
+	if d.charge != nil {
+		d.charge(compiledByteCost * uint64(len(source)))
+	}
 }
 
 // canonicalSource returns the text for Inline: the steps, the return expression, and the

@@ -51,6 +51,7 @@ func (c *Compiled) convert(doc document, tx lang.TxScope, source []byte) (conver
 	if p := c.conversions.get(tx, key); p != nil {
 		return *p.converted, nil
 	}
+	doc.chargeCompiling(source)
 	root, problems := c.parseInline(source)
 	if problems != nil {
 		return converted{}, refusalOf(problems)

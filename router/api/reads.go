@@ -45,6 +45,8 @@ type QueryOptions struct {
 	// has exceeded a transaction's limit on cost, rows or steps. An error ends the query and is
 	// returned.
 	Poll func(used uint64) error
+	// Compiled is called with the cost of compiling new steps, also if they are refused. It may be nil.
+	Compiled func(cost uint64)
 }
 
 // QueryAnswer is the result of a query.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -150,6 +151,7 @@ func (n *Node) newRouter() error {
 	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
 	cfg.PrimaryAddress, cfg.TicketKey = n.monitor.PrimaryAddress, n.authority.TicketKey
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
+	cfg.ParseBytes = int(min(own.Memory/8, math.MaxInt32)) // the caches take up to half
 	cfg.TextTypes = func() bool { return n.catalog.ClusterFormat() >= engine.FormatUpkeep }
 	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }
 	cfg.Fenced, cfg.Era = n.sites.GroupFenced, n.sites.Era

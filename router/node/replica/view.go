@@ -77,7 +77,7 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 	if compiled == nil {
 		return api.QueryAnswer{}, &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: "the group has no schema yet: apply one first"}, nil
 	}
-	p, params, refusal := program.ParseQuery(raw, compiled)
+	p, params, refusal := program.ParseChargedQuery(raw, compiled, o.Compiled)
 	if refusal != nil {
 		return api.QueryAnswer{}, refusal, nil
 	}
