@@ -93,8 +93,8 @@ func (w *writer) insertedColumns(s *ast.InsertStmt) (into []target, err error) {
 	for i, column := range order {
 		if len(order) > 1 && (declared == nil || i >= len(declared.Parts) || declared.Parts[i].Key != t.Columns[column].Name) {
 			cause := "doesn't list the key first"
-			if declared == nil {
-				cause = "was stored without an order"
+			if declared == nil || w.conn.schema.Language >= lang.SafetyVersion { // a restored column has no place yet
+				cause = "was stored without an order for all of them"
 			}
 			return nil, w.invalidAt(w.name, "the order of the columns is not certain, because the schema %s: name them, as in insert into %s (%s)",
 				cause, t.Name, strings.Join(t.Names(order), ", "))

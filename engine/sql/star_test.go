@@ -74,6 +74,23 @@ func TestAStarHasTheOrderOfTheSchema(t *testing.T) {
 	g.wantIn(fmt.Sprint(plan.Changes), "* has the columns in the schema's order", "keep their types")
 }
 
+func TestAnotherOrderOfColumnsBreaksCallers(t *testing.T) {
+	g := newGroup(t, "# ordered"+people)
+	const present = "city: {type: string}, age: {type: int}"
+	for columns, breaks := range map[string]bool{
+		present:                                  false,
+		"age: {type: int}, city: {type: string}": true,
+		"age: {type: int}, town: {type: string, renamed_from: city}":                  true,
+		"town: {type: string, renamed_from: city}, age: {type: int}":                  false,
+		"city: {type: string}, zip: {type: string, optional: true}, age: {type: int}": false,
+	} {
+		r := g.view.Rehearse([]byte(strings.Replace(people, present, columns, 1)), g.view.Compiled().Env(), 0, nil)
+		if r.Problems != nil || strings.Contains(fmt.Sprint(r.Dependants), "keep the order name, id, city, age") != breaks {
+			t.Errorf("with %s, the plan has %v and %v", columns, r.Problems, r.Dependants)
+		}
+	}
+}
+
 func TestAnUnknownTableListsOnlyReadableOnes(t *testing.T) {
 	onlyPeople := Options{Access: func(t *schema.Table) (engine.RowFilter, error) {
 		if t.Name != "people" {
