@@ -167,7 +167,7 @@ func (v *View) planOldCopies(to *Rehearsal, stop <-chan struct{}) error {
 				remedy = "copy its rows to a new table"
 			}
 			if by[c] == "" {
-				to.Plan.Warn(place, "it isn't converted, unlike %s; if it has copies of those values, %s", converted, remedy)
+				to.Plan.Risk(schema.OnColumn, place, "it isn't converted, unlike %s; if it has copies of those values, %s", converted, remedy)
 				continue
 			}
 			done = append(done, c)

@@ -74,7 +74,7 @@ func TestASwitchComputesFoldAgainInSteps(t *testing.T) {
 	l.wantIn(l.planned(foldingSchema+"topics: {news: {}}"), "language 9 treats them alike")
 	plan := l.rehearseSwitch().Plan
 	l.wantIn(fmt.Sprint(plan.Changes), "[tables.t.columns.folded tables.t.indexes.by_name tables.t.indexes.short]")
-	l.wantIn(fmt.Sprint(plan.Warnings), "procedures.find: it uses fold")
+	l.wantIn(fmt.Sprint(plan.Risks), "procedures.find: it uses fold")
 
 	change := l.beginSwitch(lang.TenantsVersion)
 	l.advanceChange(1)

@@ -72,7 +72,7 @@ func findInParams(path string, v value.Value, was, is lang.Type, what func(path 
 }
 
 // planOldMessages names the topics that have a field with the name of a converted column, or share a
-// procedure with its table. It warns of the others that can hold its values, because clients append too.
+// procedure with its table. The others that can hold its values are risks, because clients append too.
 func (v *View) planOldMessages(to *Rehearsal) error {
 	for _, t := range v.compiled.Topics {
 		at := slices.IndexFunc(to.Plan.Revalued, func(c schema.Revalued) bool {
@@ -90,7 +90,8 @@ func (v *View) planOldMessages(to *Rehearsal) error {
 			return err
 		}
 		if status.Messages > 0 && at < 0 {
-			to.Plan.Warn("topics."+t.Name, "its messages aren't converted; if they have values of %s, let its consumers finish first", to.Plan.Revalued[possible])
+			to.Plan.Risk(schema.OnTopic, "topics."+t.Name,
+				"its messages aren't converted; if they have values of %s, let its consumers finish first", to.Plan.Revalued[possible])
 		} else if status.Messages > 0 {
 			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnTopic, Name: t.Name, Count: status.Messages, Detail: fmt.Sprintf(
 				"the messages of the topic %s may have old values of %s, because they aren't converted; let its consumers finish first, or emit new values to another topic", t.Name, to.Plan.Revalued[at])})
@@ -104,7 +105,7 @@ func canHold(t lang.Type, kind lang.Kind) bool {
 		t.Object != nil && slices.ContainsFunc(t.Object.Fields, func(field lang.Type) bool { return canHold(field, kind) })
 }
 
-// planOldSchedules warns of the values that schedules still give to the procedures of a converted table.
+// planOldSchedules notes the values that schedules still give to the procedures of a converted table.
 func (v *View) planOldSchedules(to *Rehearsal) {
 	for _, s := range v.compiled.Schedules {
 		params := func(c *program.Compiled) tree.Cursor {
@@ -116,7 +117,8 @@ func (v *View) planOldSchedules(to *Rehearsal) {
 			_, t, _ := called.ParamsType.Field(param.Key)
 			i := slices.IndexFunc(to.Plan.Revalued, func(c schema.Revalued) bool { return c.Column.Type.Kind == t.Kind && usesTable(called, c.Table) })
 			if next := params(to.Next).Field(param.Key); i >= 0 && next.Here() && slices.Equal(next.Node.AppendCanonical(nil), param.Value.Node.AppendCanonical(nil)) {
-				to.Plan.Warn(next.Path.String(), "it stays the same although %s is converted; check that it fits the new values", to.Plan.Revalued[i])
+				to.Plan.Risk(schema.OnSchedule, next.Path.String(),
+					"it stays the same although %s is converted; check that it fits the new values", to.Plan.Revalued[i])
 			}
 		}
 	}

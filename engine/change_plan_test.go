@@ -21,7 +21,7 @@ func (l *lab) breaksOf(document string) string {
 	if r.Err != nil || r.Problems != nil {
 		l.t.Fatal(r.Err, r.Problems)
 	}
-	return fmt.Sprint(r.Dependants)
+	return fmt.Sprint(append(r.Dependants, r.Plan.Risks...))
 }
 
 func TestAPlanNamesIndexesWhoseScansChange(t *testing.T) {
@@ -45,10 +45,10 @@ tables:
 		{"* 2", "* 3", "some: its scans may lose or gain rows", ""},
 		{"[a]", "[b, a]", "by [b, a] instead of [a]", ""},
 		{"large(row.twice)", "large( row.twice )", "[]", ""},
-		{"[a]", "[a, b]", "[]", "another order"},
+		{"[a]", "[a, b]", "another order", ""},
 		{"[a]", "[a], unique: true", "[]", "it becomes unique"},
-		{"unique: true, ", "", "[]", "no longer unique"},
-		{", computed: row.b * 2", "", "[]", "no longer computed"},
+		{"unique: true, ", "", "no longer unique", ""},
+		{", computed: row.b * 2", "", "no longer computed", ""},
 	} {
 		next := strings.Replace(document, c.old, c.new, 1)
 		l.wantIn(l.breaksOf(next), c.breaks)

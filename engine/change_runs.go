@@ -100,14 +100,14 @@ func (v *View) planStatements(to *Rehearsal) error {
 		switch {
 		case lang.FoldsAlike(v.compiled.Language, to.Next.Language):
 		case r.about == nil:
-			to.Plan.Warn(place, "the run of %s is unfinished; if it uses fold, finish it first, because %s", s, otherFold)
+			to.Plan.Risk(schema.OnRun, place, "the run of %s is unfinished; if it uses fold, finish it first, because %s", s, otherFold)
 		case about.Folds:
 			breaks(otherFold)
 		}
 		lost, renamed := v.fateOfNames(to.Next, about.Names)
 		switch {
 		case r.about == nil && len(lost)+len(renamed) > 0:
-			to.Plan.Warn(place, "the run of %s is unfinished, and may use %s; finish it first, because a changed statement starts at the first row",
+			to.Plan.Risk(schema.OnRun, place, "the run of %s is unfinished, and may use %s; finish it first, because a changed statement starts at the first row",
 				s, slices.Concat(lost, renamed)[0])
 		case lost != nil:
 			breaks("can't continue after the change of " + lost[0])
@@ -115,7 +115,7 @@ func (v *View) planStatements(to *Rehearsal) error {
 			to.Plan.Warn(place, "the run of %s is unfinished; continue it with the new name of %s, and change nothing else in the statement", s, renamed[0])
 		}
 		if changed := changedRules(to.Next, t, about.Deletes); changed != nil && lost == nil {
-			to.Plan.Warn(place, "the run of %s is unfinished, and its remaining rows will meet the new rules of %s", s, changed.Name)
+			to.Plan.Risk(schema.OnRun, place, "the run of %s is unfinished, and its remaining rows will meet the new rules of %s", s, changed.Name)
 		}
 	})
 }
@@ -259,7 +259,7 @@ func (v *View) planUnfinished(to *Rehearsal, r Run) {
 	breaks := func(how string) {
 		to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnRun, Name: r.Procedure, Detail: subject + ", and " + how + "; finish it first"})
 	}
-	warn := func(how string) { to.Plan.Warn("procedures."+r.Procedure, "%s, and %s", subject, how) }
+	risks := func(how string) { to.Plan.Risk(schema.OnRun, "procedures."+r.Procedure, "%s, and %s", subject, how) }
 	at, _ := old.Procedure(r.Procedure)
 	procedure, table := old.Procs[at], old.Table(r.Table)
 	for _, c := range to.Plan.Revalued {
@@ -280,10 +280,10 @@ func (v *View) planUnfinished(to *Rehearsal, r Run) {
 		breaks("its table is dropped")
 		return
 	case !kept: // the group keeps the run, in case the procedure returns
-		warn("can't continue without its procedure")
+		risks("can't continue without its procedure")
 		return
 	case next.Procs[at].Name != procedure.Name || nextTable.Name != table.Name:
-		warn("continues as that of " + next.Procs[at].Name + " over " + nextTable.Name)
+		to.Plan.Warn("procedures."+r.Procedure, "%s, and continues as that of %s over %s", subject, next.Procs[at].Name, nextTable.Name)
 	}
 	for _, param := range next.Procs[at].Params {
 		_, had := table.Column(param.Name)
@@ -293,13 +293,13 @@ func (v *View) planUnfinished(to *Rehearsal, r Run) {
 	}
 	for _, p := range reachedFrom(old, procedure, false) {
 		if at, kept := next.Procedure(p.Name); kept && next.ProcedureDigest(next.Procs[at].Name) != old.ProcedureDigest(p.Name) {
-			warn("only its remaining rows will get the new text of " + p.Name)
+			risks("only its remaining rows will get the new text of " + p.Name)
 			return
 		}
 	}
 	for _, use := range procedure.Uses() {
 		if t := old.Table(use.Table); t != nil && use.Writes && changedRules(next, t, use.Deletes != nil) != nil {
-			warn("its remaining rows will meet new rules when it writes " + t.Name)
+			risks("its remaining rows will meet new rules when it writes " + t.Name)
 			return
 		}
 	}

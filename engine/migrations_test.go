@@ -24,7 +24,7 @@ const (
 // planned returns all that a plan warns of, or why the document is refused.
 func (l *lab) planned(document string) string {
 	r := l.view().Rehearse([]byte(document), l.machine.Compiled().Env().Plain(), 0, nil)
-	return fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, r.Dependants)
+	return fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, append(r.Dependants, r.Plan.Risks...))
 }
 
 func (l *lab) upgrade() {
@@ -96,7 +96,7 @@ func TestARestoreNamesTheConversionsThatItMissed(t *testing.T) {
 	l := newLab(t, engine.FormatUpkeep, orders(netPlain+", tax: {type: int}"))
 	l.mustChange(orders(netCents))
 	r := l.view().RehearseRestore(entry.Restore{Name: "t.tax"}, l.machine.Compiled().Env().Plain(), nil)
-	l.wantIn(fmt.Sprint(r.Plan.Warnings), "before the conversion of t.net")
+	l.wantIn(fmt.Sprint(r.Dependants), "before the conversion of t.net")
 }
 
 func TestARoleWithALimitInCentsIsNamed(t *testing.T) {

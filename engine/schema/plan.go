@@ -17,8 +17,10 @@ type Plan struct {
 	Lost    []Lost   // the dropped tables, columns and topics, and the rows and messages that are deleted
 	Renames []Rename
 	Retires []Rename // old names that stop working
-	// Warnings say what may be unexpected. Each starts with its place.
+	// Warnings say what may be unexpected, but is harmless. Each starts with its place.
 	Warnings []string
+	// Risks may lead to wrong results. They need the same consent as what the change surely breaks.
+	Risks []Dependant
 	Revalued []Revalued
 
 	trimmed   []Dependant // shorter retentions
@@ -75,7 +77,7 @@ func PlanOf(old, next *Schema) Plan {
 	slices.Sort(p.Drops)
 	for _, place := range p.Drops {
 		if strings.HasPrefix(place, "functions.") || strings.HasPrefix(place, TimeZones+".") {
-			p.Warn(place, "transactions and queries that use it outside of procedures will fail")
+			p.Risk(OnCallers, place, "transactions and queries that use it outside of procedures will fail")
 		}
 	}
 	slices.Sort(p.Changes)

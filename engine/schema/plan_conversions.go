@@ -27,6 +27,14 @@ func (p *Plan) Warn(place, format string, args ...any) {
 	}
 }
 
+// Risk adds a way in which the change may lead to wrong results, unless the plan has it.
+func (p *Plan) Risk(kind DependantKind, place, format string, args ...any) {
+	risk := Dependant{Kind: kind, Name: place, Detail: place + ": " + prose.Sprintf(format, args...)}
+	if !slices.Contains(p.Risks, risk) {
+		p.Risks = append(p.Risks, risk)
+	}
+}
+
 // conversion warns if the from of an existing column is left out or may be repeated.
 func (p *Plan) conversion(old *Schema, before, t *Table, was, col *Column) {
 	place, v := "tables."+t.Name+".columns."+col.Name, old.judge(t, col, before)
@@ -40,24 +48,25 @@ func (p *Plan) conversion(old *Schema, before, t *Table, was, col *Column) {
 		return
 	}
 	if v.earlier != nil {
-		p.Warn(place, "%s, and runs again; to keep the values, leave out from; language 8 prevents such repeats", v.earlier.happened())
+		p.Risk(OnColumn, place, "%s, and runs again; to keep the values, leave out from; language 8 prevents such repeats", v.earlier.happened())
 	} else if was.Type.Kind == col.Type.Kind && col.from.again == 0 && old.mayLackHistory(before) {
-		p.Warn(place, "this conversion may have run before, and would then run again: the group doesn't know all earlier ones of the table")
+		p.Risk(OnColumn, place, "this conversion may have run before, and would then run again: the group doesn't know all earlier ones of the table")
 	} else if was.Type.Kind == col.Type.Kind && col.from.again == 0 { // it may be an earlier one in other words
 		for _, c := range slices.Backward(slices.Concat(old.historyOf(before, was))) {
 			if !c.Cast && c.Revision != 0 {
-				p.Warn(place, "its values have already been through %s, and this from runs on the result; to keep them, leave it out", c.From)
+				p.Risk(OnColumn, place, "its values have already been through %s, and this from runs on the result; to keep them, leave it out", c.From)
 				break
 			}
 		}
 	}
 	p.Revalued = append(p.Revalued, Revalued{before, was})
 	if col.Default != nil && col.defaultText == was.defaultText {
-		p.Warn(place+".default", "it stays the same although the column is converted; check that it fits the new values")
+		p.Risk(OnColumn, place+".default", "it stays the same although the column is converted; check that it fits the new values")
 	}
 	for i, k := range t.Checks {
 		if before.hasCheck(k) && slices.Contains(t.Names(k.Columns), col.Name) {
-			p.Warn(fmt.Sprintf("tables.%s.checks[%d]", t.Name, i), "it stays the same although %s is converted; check that it fits the new values", col.Name)
+			check := fmt.Sprintf("tables.%s.checks[%d]", t.Name, i)
+			p.Risk(OnColumn, check, "it stays the same although %s is converted; check that it fits the new values", col.Name)
 		}
 	}
 }
@@ -77,7 +86,7 @@ func (p *Plan) replacement(before, t *Table, col *Column) {
 	}
 }
 
-// scheduleParams warns of the values that schedules still give to params whose types change.
+// scheduleParams notes the values that schedules still give to params whose types change.
 func (p *Plan) scheduleParams(was, is tree.Cursor) {
 	given := func(doc tree.Cursor, schedule, param string) (written, declared []byte) {
 		s := section(doc, "schedules").Get(schedule)
@@ -99,7 +108,7 @@ func (p *Plan) scheduleParams(was, is tree.Cursor) {
 		for _, param := range s.Value.Field("params").Entries() {
 			before, from := given(was, s.Key, param.Key)
 			if after, to := given(is, s.Key, param.Key); bytes.Equal(before, after) && !bytes.Equal(from, to) {
-				p.Warn(param.Value.Path.String(), "it stays the same although the param gets another type; check that it still means the same")
+				p.Risk(OnSchedule, param.Value.Path.String(), "it stays the same although the param gets another type; check that it still means the same")
 			}
 		}
 	}

@@ -24,7 +24,7 @@ func (p *Plan) fold(old, next *Schema) {
 	folding := next.Env.Folding()
 	for _, user := range users {
 		if next.calls(user.Value.Node, folding) {
-			p.Warn(user.Value.Path.String(), "it uses fold, whose results change for decomposed text; "+
+			p.Risk(OnColumn, user.Value.Path.String(), "it uses fold, whose results change for decomposed text; "+
 				"if it has stored any in a column that isn't computed, fold those values again")
 		}
 	}

@@ -51,20 +51,20 @@ func sameCondition(before *Table, was *Formula, t *Table, f *Formula) bool {
 	return was.form == f.form && was.expr.Basis() == f.expr.Basis() && slices.EqualFunc(was.columns, f.columns, sameValues)
 }
 
-// rebuiltIndex warns of what callers notice of an index beyond its ScanChanges.
+// rebuiltIndex notes what callers notice of an index beyond its ScanChanges.
 func (p *Plan) rebuiltIndex(before *Table, was *Index, t *Table, x *Index) {
 	place := "tables." + t.Name + "." + x.Place()
 	p.Changes = append(p.Changes, place)
 	if len(x.Columns) > len(was.Columns) && before.leads(was, t, x) {
 		added := strings.Join(columnNames(t, x.Columns[len(was.Columns):]), ", ")
-		p.Warn(place, "its scans go by %s before the key, so rows may come in another order", added)
+		p.Risk(OnCallers, place, "its scans go by %s before the key, so rows may come in another order", added)
 		if was.Unique && x.Unique {
-			p.Warn(place, "it allows rows that differ only in %s", added)
+			p.Risk(OnCallers, place, "it allows rows that differ only in %s", added)
 		}
 	}
 	switch {
 	case was.Unique && !x.Unique:
-		p.Warn(place, "it is no longer unique, so writes of equal values succeed, and SQL's ON CONFLICT can't use it")
+		p.Risk(OnCallers, place, "it is no longer unique, so writes of equal values succeed, and SQL's ON CONFLICT can't use it")
 	case x.Unique && !was.Unique:
 		p.Warn(place, "it becomes unique, so writes of equal values abort")
 	}

@@ -74,10 +74,10 @@ func (p *Plan) rules(before, t *Table) {
 		p.field(place+".sql_hidden", was.SQLHidden, col.SQLHidden, false)
 		if was.Computed != nil && col.Computed == nil {
 			p.Drops = append(p.Drops, place+".computed")
-			p.Warn(place, "it is no longer computed, so writes of other columns leave its value as it is")
+			p.Risk(OnCallers, place, "it is no longer computed, so writes of other columns leave its value as it is")
 		}
 		if was.Sequence && !col.Sequence {
-			p.Warn(place+".sequence", "the column forgets its counter; if it gets a sequence again, the numbers of deleted rows may be reused")
+			p.Risk(OnColumn, place+".sequence", "the column forgets its counter; if it gets a sequence again, the numbers of deleted rows may be reused")
 		}
 	}
 	gone := slices.Clone(before.References)

@@ -134,7 +134,7 @@ func TestARestrictedCallerDiscardsOnlyItsOwnRun(t *testing.T) {
 
 func (g *group) planned(document string) string {
 	r := g.view.Rehearse([]byte(document), g.view.Compiled().Env().Plain(), 0, nil)
-	return fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, r.Dependants)
+	return fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, append(r.Dependants, r.Plan.Risks...))
 }
 
 func TestThePlanKnowsWhenANameGetsAnotherColumn(t *testing.T) {
@@ -192,7 +192,7 @@ func TestTheSwitchOfFoldNamesUnfinishedStatements(t *testing.T) {
 	g.oneBatch("update t set name = FOLD(name)", firstRow)
 	g.oneBatch("update t set bal = 1", firstRow)
 	r := g.view.RehearseLanguage(must(g.env.At(lang.TenantsVersion)), nil)
-	got := fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, r.Dependants)
+	got := fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, append(r.Dependants, r.Plan.Risks...))
 	if !strings.Contains(got, "other results of fold") || strings.Contains(got, "set bal") {
 		t.Error(got)
 	}

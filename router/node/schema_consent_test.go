@@ -11,7 +11,7 @@ import (
 func TestASchemaChangeHarmsNothingWithoutConsent(t *testing.T) {
 	t.Parallel()
 	const first = `
-tables: {orders: {key: [id], columns: {id: {type: int}, net: {type: int}, placed: {type: timestamp}}}}
+tables: {orders: {key: [id], columns: {id: {type: int}, net: {type: int}, placed: {type: timestamp}}, indexes: {one: {columns: [placed], unique: true}}}}
 topics: {mails: {retain: {age: 2h}}}
 procedures: {ping: {return: "1"}}`
 	m := cluster(t, 1, 0)[0]
@@ -30,6 +30,7 @@ procedures: {ping: {return: "1"}}`
 		{"expiry", "key: [id]", "key: [id], expires: placed", "drops_data", "give drops=allow.", breaks, drops},
 		{"conversion", "net: {type: int}", "net: {type: int, from: old.net * 100}", "drops_data", "give drops=allow.", breaks, drops},
 		{"retention", "2h", "1h", "drops_data", "give drops=allow.", breaks, drops},
+		{"unique", ", unique: true", "", "breaks_dependants", "give breaks=allow.", drops, breaks},
 		{"procedure", "ping", "pong", "breaks_dependants", "give breaks=allow.", drops, breaks},
 	} {
 		m.must("POST", "/v1/groups", `{"name": "`+one.group+`", "copies": 1}`)

@@ -53,6 +53,10 @@ func (r *Review) compare(old, next *program.Compiled) {
 		}
 	}
 	r.callers(old, program.Breaks(old, next, &plan))
+	for _, d := range plan.Risks {
+		r.BreaksCallers = true
+		r.add("breaks", d.Name, strings.TrimPrefix(d.Detail, d.Name+": "))
+	}
 	for _, d := range plan.ReaderDependants() {
 		r.BreaksFeed = true
 		r.add("warns", d.Name, strings.TrimPrefix(d.Detail, d.Name+": "))

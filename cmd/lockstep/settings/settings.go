@@ -193,7 +193,7 @@ func definitions() []setting {
 			func(c *Config, t string) error { c.Node.BackupRecipients = cli.SplitList(t); return nil }, nil},
 		{"backup-identity", "FILE", oneValue, "secret key; needed only if this node should read encrypted backups",
 			func(c *Config, t string) error { c.Node.BackupIdentity = t; return nil }, nil},
-		{"backup-cluster", "WHEN", oneValue, "back up the whole cluster to backup.dir: continuous, or a schedule in UTC such as '0 3 * * *' (default never)",
+		{"backup-cluster", "WHEN", oneValue, "back up the whole cluster to backup.dir: continuous, never, or a schedule in UTC such as '0 3 * * *' (default continuous)",
 			func(c *Config, t string) error { c.Node.BackupCluster = t; return nil }, nil},
 		{"backup-interval", "DURATION", oneValue,
 			"time between two shipments of a continuous backup; a longer one needs fewer requests, and may lose more (default 1s)",

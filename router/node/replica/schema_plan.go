@@ -35,7 +35,7 @@ func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *api.Sch
 	}
 	plan.Breaches = c.newBreaches(view.Compiled(), r.Next, put)
 	known, err := c.dependants(view.View, r.Next, put.HideRoles)
-	all := slices.Concat(known, r.Dependants)
+	all := slices.Concat(known, r.Dependants, r.Plan.Risks)
 	for _, d := range all[:min(len(all), shownDependants)] {
 		d.Detail = api.NameGroup(d.Detail, c.Group)
 		plan.Dependants = append(plan.Dependants, api.SchemaDependant(d))

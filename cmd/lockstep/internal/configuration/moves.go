@@ -47,14 +47,6 @@ func (o *object) appliedTo(existing *object) *object {
 	return o.withSpec(func(g *groupSpec) { g.keepMoves(existing.moves()) })
 }
 
-// checkNamedNodes refuses a file that names the nodes of copies, and lets the copies leave them.
-func (o *object) checkNamedNodes() error {
-	if len(o.nodes) == 0 || !o.movesByItself() {
-		return nil
-	}
-	return o.wrong("/nodes", "with moves=%s, the group's copies don't stay on named nodes: give a number of copies, or the setting moves: manual", o.moves())
-}
-
 // checkMoves refuses in the plan what the cluster would refuse in the middle of the run.
 func (p *Plan) checkMoves(o *object) error {
 	if o.movesByItself() && decoded[groupSpec](o.doc).textSetting("last_copy") == settings.LastCopyServe {

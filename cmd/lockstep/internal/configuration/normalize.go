@@ -167,7 +167,7 @@ func (o *object) normalizeGroup() error {
 		g.Settings[name] = all[name]
 	}
 	o.doc, err = json.Marshal(g, json.Deterministic(true), jsontext.ReorderRawObjects(true))
-	return cmp.Or(err, o.checkName("/name", g.Name), o.checkNamedNodes())
+	return cmp.Or(err, o.checkName("/name", g.Name))
 }
 
 // normalizeConsumer fills in the defaults, as a group does.
