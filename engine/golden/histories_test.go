@@ -51,6 +51,7 @@ var histories = []history{
 	{"sql-direct", makeDirectSQL},
 	{"sql-functions", makeSQLFunctions},
 	{"fold", makeFold},
+	{"totals", makeTotals},
 	{"flow", makeFlow},
 	{"users", makeUsers},
 	{"conditions", makeConditions},
@@ -120,7 +121,7 @@ func recordedSchema(t testing.TB, name string) string {
 
 func makeBank(t testing.TB) *primary {
 	const customers = 200
-	return newPrimary(t, 1, 20).run(application{bank.Schema, bank.Load(1, customers), bank.NewTraffic(2, customers).Next, nil, 4500})
+	return newPrimary(t, 1, 20).run(application{recordedSchema(t, "bank"), bank.Load(1, customers), bank.NewTraffic(2, customers).Next, nil, 4500})
 }
 
 func makeShop(t testing.TB) *primary {
