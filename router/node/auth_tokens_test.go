@@ -121,7 +121,7 @@ func TestSlowAuthentication(t *testing.T) {
 	}
 	_, metrics := nodes[0].as("", "GET", "/metrics", "")
 	_, list := nodes[0].as("", "GET", "/v1/auth/tokens", "")
-	tokens["root"], tokens["owner"] = again, secret
+	tokens["root"], tokens["owner"] = again, strings.TrimSuffix(secret, "_recovery")
 	for who, token := range tokens {
 		if part := token[strings.LastIndex(token, "_")+1:]; part != "" && strings.Contains(logs.String()+metrics+list+audit, part) {
 			t.Errorf("the token of %s can be read in logs, metrics or the list of tokens", who)

@@ -238,7 +238,7 @@ GET /v1/nodes
 GET /v1/nodes/n2
 PATCH /v1/nodes/n2  {"labels": {"zone": "eu-1", "old": null}}
 GET /v1/format
-PUT /v1/format  {"version": 9}
+PUT /v1/format  {"version": 10}
 GET /v1/tokens
 PUT /v1/tokens  {"required": false}
 POST /v1/tokens  {"ttl": "1h"}

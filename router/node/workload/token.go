@@ -77,14 +77,16 @@ func (wl *Runner) accepts(group string, who access.Who) bool {
 	if c == nil {
 		return false
 	}
+	if c.State.Position().Access == 0 && wl.Catalog.Current().Directory().Restricts(who) { // a view's position lacks that field
+		return false
+	}
 	v, err := c.State.View()
 	if err != nil {
 		return false
 	}
 	defer v.Close()
 	lacks, err := v.Lacks(who)
-	awaitsTable := v.Position().Access == 0 && wl.Catalog.Current().Directory().Restricts(who)
-	return err == nil && !lacks && !awaitsTable && v.Position().Format >= engine.FormatGuards
+	return err == nil && !lacks && v.Position().Format >= engine.FormatGuards
 }
 
 // tokenPending makes the runner ask again soon.

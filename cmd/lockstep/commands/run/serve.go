@@ -44,14 +44,16 @@ func serveCommand(a *cli.App) *cobra.Command {
 requests and exits with 0. A second signal ends it at once. SIGHUP reloads the
 certificates and log_level, and logs the result.
 
-Start the first node with --bootstrap, and the others with --join and the raft address
-of any node. Restart a node with the same flags; it remembers the other nodes. If all
-their addresses have changed, give the new ones to one node with --join.
+For a new cluster, give all nodes the same --join with all their raft addresses, and run
+"lockstep cluster init" at one of them. A later node needs --join with any member's address.
+Restart a node with the same flags; it remembers the other nodes. If all their addresses
+have changed, give the new ones to one node with --join.
 
-With both flags, the nodes in --join start a cluster together, once each has confirmed
-that it belongs to none. Give all of them both flags, and list all of them in --join.
+For tests, --bootstrap takes the place of "cluster init" whenever the data folder is empty.
+With --join, it waits until each listed node has confirmed that it belongs to no cluster.
 
 A node that other machines can reach needs certificates ("lockstep cert") or --insecure.
+In a new cluster, it turns authentication on.
 
 Every setting is also an environment variable (--http is LOCKSTEP_HTTP) and a key in the
 --config file (--raft-profile is raft_profile). Flags override the environment, which
