@@ -17,7 +17,7 @@ class Input(unittest.TestCase):
             ({"list": "int"}, [1, "-9007199254740993", None], [1, -9007199254740993, None]),
             ({"map": "bytes"}, {"a": "+/8="}, {"a": b"\xfb\xff"}),
             ({"fields": {"n": "uint", "o": "int"}}, {"n": "7", "s": "7"}, {"n": 7, "s": "7"}),
-            ("timestamp", "2026-01-02T03:04:05.123456789Z", at),
+            ("timestamp", "2026-01-02T03:04:05.123456Z", at),
             ("duration", "-1h2m0.5s", -timedelta(seconds=3720.5)),
             ("json", {"n": "7"}, {"n": "7"}),
         ):

@@ -2,6 +2,7 @@
 import { Column, type DrizzleConfig, is, SQL, type SQLChunk, StringChunk } from "drizzle-orm";
 import { drizzle as proxy, SQLiteProxyTransaction } from "drizzle-orm/sqlite-proxy";
 import type { Connection, Query, Work } from "./drizzle-connection.js";
+import { keepJoinedRows, type Preparing } from "./drizzle-joins.js";
 import { runWork } from "./drizzle-transaction.js";
 import { fromTyped, type Result, rowsOf, withType, writtenTable } from "./drizzle-values.js";
 import { warn } from "./handlers.js";
@@ -12,7 +13,7 @@ type Config = DrizzleConfig<Record<string, unknown>>;
 type Cache = NonNullable<Config["cache"]>;
 type Mutation = Parameters<Cache["onMutate"]>[0];
 
-interface Session {
+interface Session extends Preparing {
   dialect: Dialect;
   schema: never;
   cache: Cache;
@@ -41,6 +42,7 @@ export function databaseOfVersion0(connection: Connection, config: Config): unkn
   const db = proxy(single, batch, withSafeCache(connection, config));
   const { session } = db as unknown as { session: Session };
   keepNestedValues(session.dialect);
+  keepJoinedRows(session);
   Object.assign(session, {
     transaction: (work: Work, options?: WriteOptions) => transaction(connection, session, work, options),
     // Drizzle takes rows as the row of every other get, but would return only its first value here.

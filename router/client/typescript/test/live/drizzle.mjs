@@ -243,6 +243,27 @@ export default {
     assert.deepEqual((await db.query.owners.findFirst({ where: named("texts"), with: { texts: true } })).texts, plain);
   },
 
+  async "Drizzle's left join keeps a row whose first selected column is null"(_, { shop }) {
+    const db = drizzle(shop);
+    const [first, second] = await db
+      .insert(owners)
+      .values([{ name: "joined" }, { name: "lonely" }])
+      .returning();
+    await db.insert(things).values({ owner: first.id, price: "7.00" });
+    const join = (db) =>
+      db
+        .select({ thing: { ratio: things.ratio, price: things.price } })
+        .from(owners)
+        .leftJoin(things, eq(things.owner, owners.id))
+        .where(inArray(owners.id, [first.id, second.id]))
+        .orderBy(owners.id);
+    const wanted = [{ thing: { ratio: null, price: "7.00" } }, { thing: null }];
+    assert.deepEqual(await join(db), wanted);
+    assert.deepEqual(await db.batch([join(db)]), [wanted]);
+    assert.deepEqual(await db.transaction(join), wanted);
+    assert.deepEqual([await join(db).get(), await join(db).limit(0).get()], [wanted[0], undefined]);
+  },
+
   async "a Date that Drizzle has read finds its row, until it is changed"(_, { shop }) {
     const db = drizzle(shop, { schema });
     const exact = "1969-12-31T23:59:59.123456789Z";
