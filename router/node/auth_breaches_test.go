@@ -45,13 +45,27 @@ func TestASchemaChangeDoesNotGetAroundARole(t *testing.T) {
 	m.must("PUT", schema, diarySchema)
 	m.must("PUT", "/v1/roles/member", diaryRole+"call: [hello]")
 	send, leaking := m.expecter(""), strings.Replace(diarySchema, "return 'hello'", `scan notes as all\nreturn all`, 1)
-	for _, query := range []string{"", "?dry_run=true", "?drops=allow&breaks=allow"} {
+	for _, query := range []string{"", "?dry_run=true", "?drops=allow&breaks=allow", "?language=10"} {
 		send("PUT", schema+query, leaking, 422, "procedures.hello: the role member "+leak, `"breaches":[{"role":"member"`)
 	}
 	send("POST", "/v1/groups/diary/query", `{"procedure": "hello"}`, 200, `"hello"`)
 
 	m.must("PUT", "/v1/roles/member", diaryRole+"call: [{procedure: hello, rows: {notes: row.owner == caller.user}}]")
 	m.must("PUT", schema, leaking)
+}
+
+func TestARoleMustHoldInTheSchemaThatIsComing(t *testing.T) {
+	t.Parallel()
+	m, halted := haltableChanges(t)
+	m.writeNotes(1500)
+	halted.Store(true)
+	coming := notes(slowCheck, "by_text: {columns: [text]}") + "\nprocedures: {show: {body: 'get notes[1]'}}"
+	awaits(t, "the change has begun", func() bool {
+		m.putSchema(t, "?timeout=0.5", coming)
+		return m.isBuilding()
+	})
+	const role = "{role: member, group: notes, read: [{table: notes, when: row.id > 1}], call: ['*']}"
+	m.answers("", "PUT", "/v1/roles/member", role, 422, "after the schema change that is under way", leak)
 }
 
 func TestAStoredRoleHoldsUpNeitherAForkNorOtherChanges(t *testing.T) {

@@ -126,9 +126,25 @@ func (au *Authority) reviewLocally(group string, role proposedRole) (review role
 		return roleReview{NoSchema: true}, true
 	}
 	review.Errors = c.CheckRole(role.Document, role.AppliedMillis)
-	if r, _ := access.Parse(role.Document); r != nil && review.Errors == nil {
-		review.Breaches = r.Refusals(s)
-		review.Warnings = r.Warnings(s, au.Catalog.ClusterFormat() >= engine.FormatUpkeep, "this role")
+	r, _ := access.Parse(role.Document)
+	if r == nil || review.Errors != nil {
+		return review, true
+	}
+	review.Warnings = r.Warnings(s, au.Catalog.ClusterFormat() >= engine.FormatUpkeep, "this role")
+	review.Breaches = r.Refusals(s)
+	if review.Breaches != nil {
+		return review, true
+	}
+	// A change under way was checked against the former role, and nothing checks it again when it ends.
+	coming, err := c.ComingSchema()
+	if err != nil {
+		return review, false
+	}
+	if coming != nil {
+		review.Breaches = r.Refusals(coming)
+		for i := range review.Breaches {
+			review.Breaches[i].Detail = "after the schema change that is under way, " + review.Breaches[i].Detail
+		}
 	}
 	return review, true
 }

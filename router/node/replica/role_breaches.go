@@ -1,12 +1,14 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 )
@@ -16,8 +18,12 @@ import (
 func (c *Replica) newBreaches(old, next *program.Compiled, put *api.SchemaPut) (all []api.RoleBreach) {
 	d := c.set.Hooks.Directory()
 	restores := put.Restore.Name != ""
-	if next == nil || restores || put.Language != 0 || c.Group == catalog.SystemGroup || d.Reserves(c.Group) {
+	hasNoRoles := c.Group == catalog.SystemGroup || d.Reserves(c.Group)
+	if next == nil || restores || hasNoRoles {
 		return nil
+	}
+	if old != nil && old.Language != next.Language {
+		return nil // refuseSwitch asks for all edits, and a switch to an earlier language keeps the document
 	}
 	for _, stored := range d.Roles {
 		r, _ := access.ParseStored(lang.NewestVersion, stored.Stored())
@@ -36,6 +42,32 @@ func (c *Replica) newBreaches(old, next *program.Compiled, put *api.SchemaPut) (
 		}
 	}
 	return all
+}
+
+// ComingSchema returns the schema that a change under way will give the group, or nil if there is none.
+func (c *Replica) ComingSchema() (*program.Compiled, error) {
+	view, err := c.State.View()
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	status, stored, err := view.Change()
+	if err != nil || status == nil {
+		return nil, err
+	}
+	doc, err := schema.Reparse(stored)
+	if err != nil {
+		return nil, err
+	}
+	env, err := c.Env.At(cmp.Or(status.Language, view.Position().Language))
+	if err != nil {
+		return nil, err
+	}
+	coming, _, problems := program.Build(view.Compiled(), doc, env)
+	if problems != nil {
+		return nil, fmt.Errorf("the schema of the change under way doesn't compile: %s", problems[0])
+	}
+	return coming, nil
 }
 
 // breachesRoles returns the error for a plan with breaches. No option accepts them: the intent belongs
