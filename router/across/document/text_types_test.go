@@ -99,7 +99,7 @@ func TestWhatWasRightWithTextStaysRight(t *testing.T) {
 		"q.fee != ''", "q.fee != null", "q.fee in ['9.50']", "{q.day: q.fee}[q.day]", "q.day in {'2026-03-01': 1}", "size(q.fee)", "q.fee.split('.')",
 		"[q.day, q.fee].join(',')", "decimal(q.net) + decimal(q.fee)", "double(q.fee) / 2", "int(q.net)", "timestamp(q.at) + duration(q.short)",
 		"string(fromBase64(q.raw))", "hex(sha256(q.fee))", "has(q.fee) ? q.fee : 'none'", "q.pairs.map(p, p[0] + p[1])", "[q.due, q.day].sort()",
-		"(q.n > 2 ? 'free' : q.net) + ' EUR'", "['n'].map(k, q[k] + q[k])", "q.net + '-5'", "q.fee + (q.n > 1 ? '0' : '')",
+		"(q.n > 2 ? 'free' : q.net) + ' EUR'", "['n'].map(k, int(q[k]) + int(q[k]))", "q.net + '-5'", "q.fee + (q.n > 1 ? '0' : '')",
 		"string(q.net) + string(q.fee)", "string(q.n) + q.fee", "q.lines.exists(l, l.off == q.fee)", "q.n > 1 ? q.at : timestamp(0)",
 	} {
 		was, _ := compute(&p, source, participant.Result{JSON: quote.JSON})
@@ -109,8 +109,10 @@ func TestWhatWasRightWithTextStaysRight(t *testing.T) {
 	}
 }
 
+const ambiguous = "may be meant for numbers or for text"
+
 // Digits before a decimal may be a prefix or an amount, and only the caller knows which.
-func TestTextThatMayBeADecimalGetsAWarning(t *testing.T) {
+func TestTextThatMayBeADecimalAborts(t *testing.T) {
 	var p Parser
 	for _, c := range []struct{ source, asText, asNumber string }{
 		{"F(q.zip) + F(q.net)", `"10100"`, `"110"`},
@@ -118,9 +120,9 @@ func TestTextThatMayBeADecimalGetsAWarning(t *testing.T) {
 		{"F(q.n > 2 ? q.zip : q.net) + F(q.zip)", `"10010"`, `"110"`},
 		{"F(q.n > 2 ? 'free' : q.net) < F('20')", `true`, `false`},
 	} {
-		for function, want := range map[string]string{"": c.asText, "string": c.asText, "decimal": c.asNumber} {
+		for function, want := range map[string]string{"": ambiguous, "string": c.asText, "decimal": c.asNumber} {
 			source := strings.ReplaceAll(c.source, "F", function)
-			if got, warnings := compute(&p, source, quote); got != want || (warnings != nil) != (function == "") {
+			if got, warnings := compute(&p, source, quote); !strings.Contains(got, want) || warnings != nil {
 				t.Errorf("%s: got %s %v, want %s", source, got, warnings, want)
 			}
 		}
@@ -128,15 +130,16 @@ func TestTextThatMayBeADecimalGetsAWarning(t *testing.T) {
 }
 
 // A result doesn't show whether digits come from a string column or are a decimal within json.
-func TestDigitsAfterADecimalAreAddedWithAWarning(t *testing.T) {
+func TestDigitsAfterADecimalAbort(t *testing.T) {
 	var p Parser
 	for source, want := range map[string]string{
-		"q.net + q.doc.tips[0]":           `"101"`,
-		"q.net + q.zip":                   `"110"`,
+		"q.net + q.doc.tips[0]":           ambiguous,
+		"q.net + q.zip":                   ambiguous,
+		"['zip'].map(k, q[k] + q[k])":     ambiguous,
 		"decimal(q.net) + decimal(q.zip)": `"110"`,
 		"string(q.net) + string(q.zip)":   `"10010"`,
 	} {
-		if got, warnings := compute(&p, source, quote); got != want || (warnings == nil) != strings.Contains(source, "(") {
+		if got, warnings := compute(&p, source, quote); !strings.Contains(got, want) || warnings != nil {
 			t.Errorf("%s: got %s %v, want %s", source, got, warnings, want)
 		}
 	}

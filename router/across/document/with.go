@@ -182,8 +182,9 @@ func (p *Part) evaluate(c computed, in *inputs) (value.Value, *lang.TextTypes, e
 		p.warn(c, "it computes with the text of a number or a time, so its value may be wrong", "write "+x.Source())
 		x = c.expression
 	}
-	if x.doubt != "" {
-		p.warnings = append(p.warnings, fmt.Sprintf("/with/%s: %s may be meant for numbers or for text; write decimal(x) around both sides for numbers, or string(x) for text", c.param, x.doubt))
+	if x.doubt != "" && in.typed {
+		why := x.doubt + " may be meant for numbers or for text; write decimal(x) around both sides for numbers, or string(x) for text"
+		return value.Value{}, nil, &program.Abort{Code: program.CodeEvaluationError, Step: "with." + c.param, Message: why}
 	}
 	v, fault := x.Eval(&in.Frame)
 	if fault != nil {
