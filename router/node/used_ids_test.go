@@ -92,6 +92,6 @@ func testARecoveryRepeatsNothing(t *testing.T) {
 		n1.answerHas("", path+"/recover", `"token"`)
 		n1.must("POST", path+"/recover", fmt.Sprintf(`{"token": %q%s}`, n1.plan(c.group).Token, c.choices))
 		wantParts(t, n1.must("POST", path+"/transactions", `{"procedure": "bill"}`), c.number)
-		wantParts(t, n1.must("GET", path+"/schedules", ""), c.paused)
+		wantParts(t, n1.must("GET", path+"/timers", ""), c.paused)
 	}
 }
