@@ -274,7 +274,7 @@ func (c *conn) addDecimals() error {
 
 func isInternal(function string) bool {
 	own := []string{convertFunction, unpackFunction, zonedFunction, checkedTimeFunction, numberFunction, nowFunction, unpaddedFunction, decodingFunction}
-	return slices.Contains(own, function) || strings.HasPrefix(function, exactPrefix)
+	return slices.Contains(own, function) || function == agreeingFunction || strings.HasPrefix(function, exactPrefix)
 }
 
 func (r *run) decimalArgument(arg sqlite3.Value) (value.Value, error) {

@@ -36,6 +36,7 @@ func (c *conn) addFunctions() error {
 		c.addDecimals(),
 		db.CreateWindowFunction("median", 1, sqlite3.DETERMINISTIC, newPercentile),
 		db.CreateWindowFunction("percentile_cont", 2, sqlite3.DETERMINISTIC, newPercentile),
+		db.CreateWindowFunction(agreeingFunction, 2, sqlite3.DETERMINISTIC, func() sqlite3.AggregateFunction { return &agreement{run: c.run} }),
 		db.CreateCollation(timestampCollation, order.compare),
 		db.CreateCollation(uintCollation, compareUints),
 		db.CreateFunction(convertFunction, 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.converted),

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,7 +12,8 @@ import (
 )
 
 // SQLite gives a column outside GROUP BY the value of some row of its group. A strict statement may use such a column
-// only if all rows of a group agree on it, or if a lone min or max chooses the row.
+// only if all rows of a group agree on it, or if a lone min or max chooses the row. Keys and equalities often prove
+// that they agree. Otherwise the statement checks it while it runs (agreement.go).
 
 // sources records where the columns of a strict statement come from. The analysis fills it.
 type sources struct {
@@ -85,19 +85,16 @@ func (g *grouping) checkAggregation(calls []*ast.FuncCall) {
 			g.agreeOn(e)
 		}
 	}
-	if name := g.findArbitrary(g.results, g.afterGrouping()); name != "" {
-		g.analysis.fail(invalid("%.60s may differ between the rows of a group, so its value would be arbitrary: "+
-			"add it or the key of its table to GROUP BY, or choose a value, as with min(%.60[1]s)", name))
-	}
+	g.requireAgreement(g.findArbitrary(g.results, g.afterGrouping()))
 }
 
 func (g *grouping) checkDistinct() {
 	for _, c := range g.results {
 		g.agreeOnResult(c)
 	}
-	if name := g.findArbitrary(nil, g.order()); name != "" {
+	if columns := g.findArbitrary(nil, g.order()); columns != nil {
 		g.analysis.fail(invalid("%.60s may differ between the rows that DISTINCT merges, so their order would be arbitrary: "+
-			"select it too, or write GROUP BY and order by min(%.60[1]s)", name))
+			"select it too, or write GROUP BY and order by min(%.60[1]s)", columns[0].name))
 	}
 }
 
@@ -204,23 +201,26 @@ func (g *grouping) spelling(e ast.Expr) string {
 	return text.String()
 }
 
-// findArbitrary returns the name of a column on which the rows of a group may disagree, or "".
-func (g *grouping) findArbitrary(results []output, parts []ast.Node) string {
+// findArbitrary returns the columns on which the rows of a group may disagree, each once.
+func (g *grouping) findArbitrary(results []output, parts []ast.Node) (columns []output) {
 	for _, ref := range joinedTables(g.From) {
 		g.own[ref] = true
 	}
 	g.followEqualities()
-	for _, c := range results {
-		if g.mayDiffer(c) { // only those of a * have a table
-			return c.name
-		}
-	}
+	used := slices.Clone(results) // only those of a * have a table
 	for _, part := range parts {
-		if name := g.arbitraryIn(part, false); name != nil {
-			return g.analysis.quote(name)
+		for _, name := range g.arbitraryIn(part, false) {
+			used = append(used, g.analysis.sources.columns[name])
 		}
 	}
-	return ""
+	found := map[sourceColumn]bool{}
+	for _, c := range used {
+		if source := g.sourceOf(c); g.mayDiffer(c) && !found[source] {
+			found[source] = true
+			columns = append(columns, c)
+		}
+	}
+	return columns
 }
 
 func joinedTables(list []*ast.TableRef) (all []*ast.TableRef) {
@@ -251,8 +251,8 @@ func (g *grouping) isOneRow(ref *ast.TableRef) bool {
 	})
 }
 
-// arbitraryIn returns the first name that mayDiffer and is neither aggregated nor a part of a grouped expression.
-func (g *grouping) arbitraryIn(n ast.Node, inSubquery bool) (name ast.Expr) {
+// arbitraryIn returns the names that mayDiffer and are neither aggregated nor a part of a grouped expression.
+func (g *grouping) arbitraryIn(n ast.Node, inSubquery bool) (names []ast.Expr) {
 	a := g.analysis
 	a.fail(a.conn.run.charge(1))
 	e, isExpression := n.(ast.Expr)
@@ -262,15 +262,15 @@ func (g *grouping) arbitraryIn(n ast.Node, inSubquery bool) (name ast.Expr) {
 	case a.err != nil, isCall && isAggregate(call) && (!inSubquery || g.hasOnlyOwnColumns(call)):
 		return nil
 	case isExpression && g.mayDiffer(a.sources.columns[e]):
-		return e
+		return []ast.Expr{e}
 	}
 	for _, child := range n.Children() {
-		name = cmp.Or(name, g.arbitraryIn(child, inSubquery || isSubquery))
+		names = append(names, g.arbitraryIn(child, inSubquery || isSubquery)...)
 	}
-	if name != nil && isExpression && len(g.expressions) > 0 && g.expressions[g.spelling(e)] {
+	if names != nil && isExpression && len(g.expressions) > 0 && g.expressions[g.spelling(e)] {
 		return nil
 	}
-	return name
+	return names
 }
 
 // hasOnlyOwnColumns reports whether an aggregate in a subquery belongs to this SELECT, as SQL has it.

@@ -155,7 +155,7 @@ func aggregatesIn(root ast.Node) (calls []*ast.FuncCall, ok bool) {
 			isScalar := isMinOrMax(n) && len(n.Args) > 1
 			switch {
 			case n.Over != nil || isScalar:
-			case slices.Contains(otherAggregates, lower(n.Name)) || len(n.OrderBy) > 0:
+			case slices.Contains(otherAggregates, lower(n.Name)) || n.Name.Name == agreeingFunction || len(n.OrderBy) > 0:
 				ok = false
 			case slices.Contains(mergedAggregates, lower(n.Name)):
 				calls = append(calls, n)

@@ -74,6 +74,11 @@ func Has(raw []byte) bool {
 	return false
 }
 
+// skipped stands for any JSON value. A list of them takes no memory, however long it is.
+type skipped struct{}
+
+func (*skipped) UnmarshalJSONFrom(d *jsontext.Decoder) error { return d.SkipValue() }
+
 // Parse reads a document. The result does not alias raw.
 func (p *Parser) Parse(raw []byte) (*Document, *program.Refusal) {
 	r := &reader{expressions: &p.expressions}
@@ -82,10 +87,13 @@ func (p *Parser) Parse(raw []byte) (*Document, *program.Refusal) {
 	if wrong := entry.CheckKey(d.ID); top["id"] != nil && wrong != "" {
 		r.refuse(program.CodeMalformed, "/id", wrong)
 	}
+	var counted []skipped
+	r.decode("/parts", top["parts"], &counted, "a list of parts")
 	var list []jsontext.Value
-	r.decode("/parts", top["parts"], &list, "a list of parts")
-	if len(list) == 0 || len(list) > maxParts {
-		r.refuse(program.CodeInvalid, "/parts", fmt.Sprintf("a transaction has 1 to %d parts, not %d", maxParts, len(list)))
+	if len(counted) == 0 || len(counted) > maxParts {
+		r.refuse(program.CodeInvalid, "/parts", fmt.Sprintf("a transaction has 1 to %d parts, not %d", maxParts, len(counted)))
+	} else {
+		r.decode("/parts", top["parts"], &list, "a list of parts")
 	}
 	for i := 0; i < len(list) && r.refusal == nil; i++ {
 		d.Parts = append(d.Parts, r.part(pointerTo(i), list[i]))

@@ -1,0 +1,73 @@
+package sql
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+	"github.com/sqlc-dev/meyer/ast"
+)
+
+// agreeingFunction is an aggregate that takes a column and its name. It is true, or fails if the rows of a group
+// have different values. Only adapted statements may call it.
+const agreeingFunction = "all agree"
+
+// requireAgreement adds that aggregate to HAVING for each column. The other uses of a column keep its collation and affinity.
+func (g *grouping) requireAgreement(columns []output) {
+	if columns == nil {
+		return
+	}
+	a := g.analysis
+	var calls []string
+	for _, c := range columns {
+		name := sqlite3.Quote(fmt.Sprintf("%.60s", c.name))
+		calls = append(calls, fmt.Sprintf("%s(%s, %s)", sqlite3.QuoteIdentifier(agreeingFunction), a.reference(c), name))
+	}
+	condition := " coalesce(" + strings.Join(calls, ", ") + ", 1) " // SQLite computes every aggregate, and a list has no depth
+	if g.Having != nil {
+		a.edits.wrap(g.Having, condition+"and (", ") ")
+		return
+	}
+	var last ast.Node = g.From[len(g.From)-1]
+	if len(g.GroupBy) > 0 {
+		last = g.GroupBy[len(g.GroupBy)-1]
+	} else if g.Where != nil {
+		last = g.Where
+	}
+	// This span is longer than that of any edit inside the SELECT, and shorter than that of any around it.
+	a.edits.wrap(part{ast.Span{Start: g.Columns[0].Pos(), Stop: last.End()}}, "", " having"+condition)
+}
+
+// agreement is the state of agreeingFunction for one group.
+type agreement struct {
+	run    *run
+	hasRow bool
+	first  groupValue
+}
+
+// groupValue is a value of SQLite that can be compared.
+type groupValue struct {
+	kind   sqlite3.Datatype
+	bytes  string
+	double float64
+}
+
+func (g *agreement) Step(ctx sqlite3.Context, args ...sqlite3.Value) {
+	v := groupValue{kind: args[0].Type()}
+	if v.kind == sqlite3.FLOAT { // its text lacks some digits
+		v.double = args[0].Float()
+	} else {
+		v.bytes = string(args[0].RawBlob())
+	}
+	if !g.hasRow {
+		g.hasRow, g.first = true, v
+	}
+	err := g.run.charge(uint64(len(v.bytes) / copiedPerCost))
+	if v != g.first {
+		err = invalid("%s differs between the rows of a group, so its value would be arbitrary: "+
+			"add it or the key of its table to GROUP BY, or choose a value, as with min(%[1]s)", args[1].Text())
+	}
+	g.run.stops(ctx, err)
+}
+
+func (*agreement) Value(ctx sqlite3.Context) { ctx.ResultBool(true) }
