@@ -308,7 +308,8 @@ func (m *Machine) usedID(it *entry.Item) (bool, outcome.Reply, error) {
 	case it.ID.Key == "":
 		return true, outcome.Reply{Kind: outcome.Expired}, nil
 	}
-	if used, err := m.isUsed(it.ID); !used {
+	used, err := m.isUsed(it.ID)
+	if err != nil || !used {
 		return false, outcome.Reply{}, err
 	}
 	return true, outcome.Reply{Kind: outcome.Used}, nil

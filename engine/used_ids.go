@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"lockstep/engine/access"
 	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
@@ -30,11 +31,11 @@ func (v *View) IsUsed(id entry.ID) (bool, error) {
 	return wasUsed(id, func(id entry.ID) (bool, error) { return dedup.IsUsed(v.reader, id) }, v.Outcome)
 }
 
-// wasUsed also counts an id from before the group knew callers, because any caller may have sent that.
+// wasUsed also counts an id from before the group knew callers, because any caller but a user may have sent that.
 // While its outcome lasts, the fingerprint decides instead.
 func wasUsed(id entry.ID, has func(entry.ID) (bool, error), find func(entry.ID) (outcome.Outcome, bool, error)) (bool, error) {
 	used, err := has(id)
-	if used || err != nil || id.Caller == "" {
+	if used || err != nil || id.Caller == "" || access.IsUserCaller(id.Caller) {
 		return used, err
 	}
 	id.Caller = ""

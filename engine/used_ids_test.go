@@ -117,7 +117,10 @@ func TestAnIDFromBeforeAuthenticationStaysUsed(t *testing.T) {
 	l.endOutcomes()
 	l.wait(5000)
 	l.wantKind("a late retry", l.echo("root", "invoice-1"), outcome.Used)
-	l.wantSaid("a late message", l.appendAs("mail", "m1", "", "1"), entry.CodeIDUsed)
+	l.wantSaid("a late message", l.appendAs("mail", "m1", "", "1"), topic.CodeIDUsed)
+	if orFail(l.view().IsUsed(entry.ID{Key: "invoice-1", Caller: access.UserCaller("shop", "ann")})) {
+		t.Error("the id is used for a user, although there were none then")
+	}
 }
 
 // A replica reads the stored ids into its filter in pieces.
@@ -183,8 +186,11 @@ func TestAnotherMessageUnderAUsedIDIsRefused(t *testing.T) {
 
 	l.endOutcomes()
 	l.wait(5000)
-	l.wantSaid("a late retry", l.appendAs("mail", "m2", "", "2"), entry.CodeIDUsed)
+	mixed := []topic.Draft{{ID: "m3", Value: []byte("3")}, {ID: "m2", Value: []byte("2")}}
+	l.wantSaid("a late retry beside a new message", l.run("root", topic.Append("mail", mixed)), topic.CodeIDUsed)
 	l.wantAppended("mail", 2)
+	l.wantSaid("the new message alone", l.appendAs("mail", "m3", "", "3"), "ok")
+	l.wantAppended("mail", 3)
 }
 
 func TestAGroupThatOptsOutForgetsItsIDs(t *testing.T) {

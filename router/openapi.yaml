@@ -3030,7 +3030,7 @@ components:
       properties:
         value: {nullable: true, description: 'Of the topic''s type'}
         key: {type: string, description: 'Messages with the same key are delivered in order'}
-        id: {type: string, description: 'Repeating it appends nothing. Another message with it gets `idempotency_key_reused`, and any after `key_retention` gets `id_used`. It belongs to the caller: if another has used it, readers see it with a suffix'}
+        id: {type: string, description: 'Repeating it appends nothing. Another message with it gets `idempotency_key_reused`, and any after `key_retention` gets `message_id_used`. It belongs to the caller: if another has used it, readers see it with a suffix'}
         delay: {$ref: '#/components/schemas/Duration'}
     Appended:
       type: object
@@ -3954,6 +3954,7 @@ components:
         group: {type: string}
         token: {type: string, description: 'Identifies the plan. Sending it back executes the plan, unless the facts have changed'}
         may_revive_access: {type: boolean, description: 'Revoked tokens may work again, which the order must confirm'}
+        takes_choices: {type: boolean, description: 'Missing at a node before version 0.2.0, which refuses `keep_sequences` and `revive_access`, and moves no sequence'}
         node: {type: string, description: 'The node with the copy to rebuild from: the reachable one that would win an election'}
         revision: {type: integer, format: int64, description: 'The applied revision of that copy. `unapplied` counts its later log entries, which are applied first'}
         unapplied: {type: integer, format: int64}
@@ -4033,6 +4034,7 @@ components:
         site: {type: string}
         token: {type: string, description: 'Identifies the plan. It is empty if the site is active already'}
         may_revive_access: {type: boolean, description: 'Revoked tokens may work again, which the order must confirm'}
+        takes_choices: {type: boolean, description: 'Missing at a node before version 0.2.0, which refuses `keep_sequences` and `revive_access`, and moves no sequence'}
         groups: {type: array, items: {$ref: '#/components/schemas/KeptGroup'}, description: 'The catalog, named system, and each group of which the site has a copy'}
         warnings: {type: array, items: {type: string}}
     KeptGroup:

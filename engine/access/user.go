@@ -90,6 +90,11 @@ func decodeUser(text string) User {
 // MayNameUsers reports whether a token's name leaves room for users, and keeps them apart from tasks.
 func MayNameUsers(token string) bool { return len(token) <= MaxIssuerBytes && token+":" != taskPrefix }
 
+// IsUserCaller reports whether UserCaller has made a caller's name for a user.
+func IsUserCaller(name string) bool {
+	return strings.Contains(name, ":") && !strings.HasPrefix(name, taskPrefix)
+}
+
 // UserCaller returns the name of a token's user as a caller, such as shop:ann@example.org. If the user's name
 // is long or has other signs, its end becomes a hash. Without a user, it is the token's name.
 func UserCaller(token, user string) string {

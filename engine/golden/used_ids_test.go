@@ -56,7 +56,7 @@ func makeUsedIDs(t testing.TB) *primary {
 			c.checkpoint()
 		}
 	}
-	if !kinds[outcome.Used] || !kinds[outcome.Duplicate] || !codes[entry.CodeIDUsed] || !codes[access.CodeReused] {
+	if !kinds[outcome.Used] || !kinds[outcome.Duplicate] || !codes[topic.CodeIDUsed] || !codes[access.CodeReused] {
 		t.Errorf("only the replies %v and the codes %v occur", kinds, codes)
 	}
 	return c.primary

@@ -14,6 +14,10 @@ import (
 // From format 10 on, the record of an id has a hash of its message, so that another message isn't taken for a retry.
 // That record ends like the outcomes of transactions. A hash of the id and its sender stays for good.
 
+// CodeIDUsed refuses an append with a message whose id was used long ago. It differs from the code of
+// transactions, because the request's other messages may still have to be sent.
+const CodeIDUsed = "message_id_used"
+
 // hashBytes is the length of both hashes.
 const hashBytes = 16
 
@@ -64,12 +68,13 @@ func (l *log) markUsed(id string) error {
 	}
 	own := l.usedKey(l.tx.Sender.Name, id)
 	used := l.tx.get(own, new(number))
-	if !used && l.tx.Sender.Name != "" { // any sender may have used it before the group knew callers
+	mayHaveSentWithoutName := l.tx.Sender.Name != "" && !access.IsUserCaller(l.tx.Sender.Name) // before the group knew callers
+	if !used && mayHaveSentWithoutName {
 		used = l.tx.get(l.usedKey("", id), new(number))
 	}
 	if used {
-		return abort(entry.CodeIDUsed, "a message was appended under the id %s long ago, so nothing was appended now; "+
-			"leave that message out, or give it its own id if it is a new one", quote(id))
+		return abort(CodeIDUsed, "a message was appended under the id %s long ago, so no message of this request was appended; "+
+			"send the others again without it, and give it its own id if it is a new one", quote(id))
 	}
 	l.tx.put(own, new(number))
 	return nil

@@ -112,6 +112,8 @@ type RecoveryPlan struct {
 	Saved *SavedLog `json:"saved,omitempty"`
 	// MayReviveAccess means that revoked tokens may work again, which the order must confirm.
 	MayReviveAccess bool `json:"may_revive_access,omitempty"`
+	// TakesChoices is false at a node before version 0.2.0, which knows only the token and by of an order.
+	TakesChoices bool `json:"takes_choices,omitempty"`
 	// Warnings are shown to the operator.
 	Warnings []string `json:"warnings"`
 }

@@ -50,6 +50,8 @@ type FailoverPlan struct {
 	Warnings []string    `json:"warnings"`
 	// MayReviveAccess means that revoked tokens may work again, which the order must confirm.
 	MayReviveAccess bool `json:"may_revive_access,omitempty"`
+	// TakesChoices is false at a node before version 0.2.0, which knows only the token, by and resume of an order.
+	TakesChoices bool `json:"takes_choices,omitempty"`
 }
 
 // KeptGroup says how much of a group a failover keeps at least.

@@ -20,6 +20,8 @@ type RecoveryPlan struct {
 	Warnings  []string        `json:"warnings"`
 	// MayReviveAccess means that the recovery needs RecoverOptions.ReviveAccess.
 	MayReviveAccess bool `json:"may_revive_access"`
+	// TakesChoices is false at a node before version 0.2.0. That refuses all RecoverOptions but By, pauses nothing, and moves no sequence.
+	TakesChoices bool `json:"takes_choices"`
 
 	Raw json.RawMessage `json:"-"`
 }

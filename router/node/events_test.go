@@ -345,7 +345,7 @@ var stateKinds = []stateKind{
 		status, text := g.ask(g.app, "POST", "/watch", watch)
 		return eventCell(status, text, "result", "code")
 	}},
-	{"outcomes", "Outcomes Packed Sessions", func(g *eventGroup) string {
+	{"outcomes", "Outcomes Packed Sessions Used", func(g *eventGroup) string {
 		return strings.Replace(g.try("POST", "/transactions", eventFirst, "revision"), "revision "+g.first, "as recorded", 1)
 	}},
 	{"feed", "Feed", func(g *eventGroup) string {

@@ -54,7 +54,7 @@ func testALateRetryRunsOnNoRoute(t *testing.T) {
 	m.send("POST", group+"/transactions", `{"id": "procedure", "procedure": "bill"}`+"\n", "Content-Type: application/x-ndjson").is(200, `"code":"id_used"`)
 	awaits(t, "the message's id has ended", func() bool {
 		_, text := m.as("", "POST", group+"/topics/mail", `{"id": "m1", "value": 1}`)
-		return strings.Contains(text, `"code":"id_used"`)
+		return strings.Contains(text, `"code":"message_id_used"`)
 	})
 	wantParts(t, m.must("POST", group+"/sql", `{"sql": "select count(*) from bills"}`), "[[3]]")
 	wantParts(t, m.must("POST", "/v1/groups/other/sql", `{"sql": "select count(*) from bills"}`), "[[1]]")

@@ -85,6 +85,7 @@ var nextSteps = map[string][]string{
 	"invalid":                {"To see the tables and procedures: SCHEMA", seeHelp},
 	"idempotency_key_reused": {"Choose a new id. To see the outcome of this one: lockstep tx GROUP --outcome ID", "Run the command again with a new id"},
 	"id_used":                {"If this was a retry, nothing is left to do. For new work, run the command again with a new id"},
+	"message_id_used":        {"Run the command again without that message. To see the messages: lockstep topic read --help"},
 	"overloaded":             {"Run the command again later. To watch the load: lockstep top"},
 	"header_too_large":       {"Check that the token file holds only the token. " + seeHelp},
 	"internal":               {"To collect data for a bug report: lockstep debug bundle"},
@@ -97,7 +98,7 @@ var nextSteps = map[string][]string{
 	"diverged":               {"To compare the copies: lockstep verify GROUP"},
 	"held":                   {"To see what holds the group: lockstep status"},
 	"behind":                 {"To accept an older answer, add --consistency local", seeCopies},
-	"outcome_unknown":        {"To get the outcome, send the same transaction again and add --id ID", "It may have taken effect: check that before you run the command again. " + seeStatus},
+	"outcome_unknown":        {"To get the outcome, within a day send the same transaction again and add --id ID", "It may have taken effect: check that before you run the command again. " + seeStatus},
 	"deadline_exceeded":      {allowTime, sendAgain},
 	"disk_full":              {"To see which disk is full: lockstep status"},
 }

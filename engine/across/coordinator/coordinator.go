@@ -148,9 +148,11 @@ func (c *Coordinator) mayBegin(r *Record) error {
 	if err := c.checkID(r); err != nil {
 		return err
 	}
-	switch used, err := c.host.IsUsed(r.ID); {
-	case err != nil:
+	used, err := c.host.IsUsed(r.ID)
+	if err != nil {
 		return err
+	}
+	switch {
 	case used:
 		return refuse(entry.CodeIDUsed)
 	case r.Revision < c.fence:

@@ -34,6 +34,10 @@ func (rp *Planner) Recover(ctx context.Context, group string, order api.Recovery
 	if p.Token != order.Token {
 		return api.RecoveryResult{}, changedPlan(group)
 	}
+	if p.repeatsNumbers && !order.KeepSequences {
+		detail := fmt.Sprintf("node %s runs an earlier version, so the sequences would issue lost numbers again: upgrade it, or give --keep-sequences", p.Node)
+		return api.RecoveryResult{}, api.Invalid("/keep_sequences", detail)
+	}
 	g, _ := p.basis.Group(group) // the plan's replica is one of this shard
 	doc, err := Rebuild(p.basis, g, p.source(g), Decision{By: order.By, Time: time.Now(), Pause: !order.Resume, KeepSequences: order.KeepSequences})
 	if err != nil {

@@ -36,6 +36,8 @@ type planned struct {
 	time    int64  // of the replica's state, in Unix milliseconds; 0 if unknown
 	// logsGrow means that an outvoted member may keep a leader in office, which then logs requests that it can't commit.
 	logsGrow bool
+	// repeatsNumbers means that the source's node is of an earlier release, and would leave the sequences as they are.
+	repeatsNumbers bool
 }
 
 // RecoveryPlan reports a group's surviving replicas and what a recovery would lose.
@@ -44,6 +46,7 @@ func (rp *Planner) RecoveryPlan(ctx context.Context, group string) (api.Recovery
 	if err != nil {
 		return api.RecoveryPlan{}, err
 	}
+	p.TakesChoices = true
 	return p.RecoveryPlan, nil
 }
 
@@ -95,6 +98,8 @@ type recoverAnswer struct {
 	HasRival bool `json:"has_rival,omitempty"`
 	// HasTokens is set for a catalog that has tokens.
 	HasTokens bool `json:"has_tokens,omitempty"`
+	// SkipsNumbers is set by the nodes that let sequences jump when they rebuild a group.
+	SkipsNumbers bool `json:"skips_numbers,omitempty"`
 	// Unready is set if the replica has a log, but its state is not open or is still being installed.
 	Unready bool `json:"unready,omitempty"`
 	// Unsure says why a running node can't describe its data. The other fields are then empty.
@@ -156,6 +161,7 @@ func (rp *Planner) describe(ctx context.Context, group string, quick bool) (a re
 			return a, errors.New("it has not opened its copies yet")
 		}
 	}
+	a.SkipsNumbers = true
 	a.Heard = map[string]heardReplica{}
 	for id, h := range rp.Monitor.LastReports() {
 		if r, ok := h.Report.Groups[group]; ok && !r.Witness {
@@ -340,6 +346,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	if len(away) > 0 {
 		p.Warnings = append(p.Warnings, awayWarnings(g, p.Node, strings.Join(away, ", "))...)
 	}
+	p.repeatsNumbers = !answers[p.at].SkipsNumbers
 	p.Token = tokenOf(g, p)
 	return p, nil
 }

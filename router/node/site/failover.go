@@ -35,7 +35,7 @@ type order struct {
 
 // FailoverPlan reports what a site would keep if it took over now.
 func (k *Keeper) FailoverPlan(ctx context.Context, site string) (api.FailoverPlan, error) {
-	p := api.FailoverPlan{Site: site, Groups: []api.KeptGroup{}, Warnings: []string{}}
+	p := api.FailoverPlan{Site: site, Groups: []api.KeptGroup{}, Warnings: []string{}, TakesChoices: true}
 	cat := k.Catalog.Current()
 	f, nodes, err := k.propose(cat, site)
 	if p.Token = f.Token; err != nil || f.Era == 0 {

@@ -130,14 +130,14 @@ func (t request) putConsumer() *api.Problem {
 	}, &warnings)
 }
 
-// refuseSkipping refuses a filter that may skip messages that it is meant for, unless the consumer has such a one already.
+// refuseSkipping refuses a filter that may skip messages that it is meant for, unless the consumer has it already.
 func (t request) refuseSkipping(adviser filterAdviser, declared *schema.Topic, filter string) *api.Problem {
 	mistake := adviser.FilterMistake(declared, filter)
 	if mistake == "" {
 		return nil
 	}
 	stored, p := t.storedFilter()
-	if p != nil || stored != "" && adviser.FilterMistake(declared, stored) != "" {
+	if p != nil || topic.WithPauseMark(stored) == topic.WithPauseMark(filter) { // apply adds and removes that mark
 		return p
 	}
 	return api.Invalid("/filter", mistake)

@@ -67,6 +67,12 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 		if err := recoveryTable(a.Err, p); err != nil {
 			return err
 		}
+		pauses := !loss.Resume && args[0] != catalog.SystemGroup
+		if !p.TakesChoices {
+			if err := loss.acceptOlderNode(unguardedRecovery(args[0])...); err != nil {
+				return err
+			}
+		}
 		destruction := cli.Destruction{Does: "gives up what only the lost copies of " + args[0] + " had", Name: args[0], NeedsYes: true}
 		if err := loss.confirm(a, destruction, p.MayReviveAccess); err != nil {
 			return err
@@ -79,7 +85,7 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 		if err != nil {
 			return err
 		}
-		if !loss.Resume && args[0] != catalog.SystemGroup {
+		if pauses {
 			fmt.Fprintln(a.Err, pausedAdvice)
 		}
 		return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
@@ -87,6 +93,14 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 	loss.add(c)
 	c.Flags().BoolVar(&plan, "plan", false, "show what would be done, and do nothing")
 	return c
+}
+
+// unguardedRecovery returns the flags that describe the recovery of a group by a node before version 0.2.0.
+func unguardedRecovery(group string) []string {
+	if group == catalog.SystemGroup {
+		return []string{"--revive-access"}
+	}
+	return []string{"--resume", "--keep-sequences"}
 }
 
 func recoveryTable(w io.Writer, p *client.RecoveryPlan) error {

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
@@ -34,4 +36,20 @@ func (f *lossFlags) confirm(a *cli.App, loss cli.Destruction, mayReviveAccess bo
 		f.ReviveAccess = true
 	}
 	return a.Confirm(&loss)
+}
+
+// acceptOlderNode is for a node that takes no choices, and lets a loss repeat things. The operator must have asked for
+// all that it does. The flags are then taken back, because it would refuse them.
+func (f *lossFlags) acceptOlderNode(flags ...string) error {
+	given := map[string]*bool{"--resume": &f.Resume, "--keep-sequences": &f.KeepSequences, "--revive-access": &f.ReviveAccess}
+	for _, flag := range flags {
+		if !*given[flag] {
+			return cli.Usagef("the node runs a version before 0.2.0, which can't keep a loss from repeating things: ask an upgraded node, or give %s",
+				strings.Join(flags, " "))
+		}
+	}
+	for _, flag := range flags {
+		*given[flag] = false
+	}
+	return nil
 }

@@ -20,3 +20,15 @@ func TestYesAloneRevivesNoTokens(t *testing.T) {
 		t.Errorf("with the flag: %v", err)
 	}
 }
+
+func TestAnOlderNodeNeedsTheFlagsForWhatItDoes(t *testing.T) {
+	var loss lossFlags
+	loss.Resume = true
+	if err := loss.acceptOlderNode(unguardedRecovery("bank")...); err == nil || !strings.Contains(err.Error(), "--resume --keep-sequences") {
+		t.Errorf("with one flag: %v", err)
+	}
+	loss.KeepSequences = true
+	if err := loss.acceptOlderNode(unguardedRecovery("bank")...); err != nil || loss.Resume || loss.KeepSequences {
+		t.Errorf("with both: %v, and it would get %+v", err, loss)
+	}
+}

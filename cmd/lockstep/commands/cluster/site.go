@@ -251,6 +251,11 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		if err := failoverTable(a.Err, p); err != nil {
 			return err
 		}
+		if !p.TakesChoices {
+			if err := loss.acceptOlderNode("--keep-sequences", "--revive-access"); err != nil {
+				return err
+			}
+		}
 		destruction := cli.Destruction{Does: "takes the last transactions of the other site out of the cluster", Name: args[0], NeedsYes: true, Passing: true}
 		if err := loss.confirm(a, destruction, p.MayReviveAccess); err != nil {
 			return err

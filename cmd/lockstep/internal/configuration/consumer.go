@@ -141,7 +141,7 @@ func (p *Plan) consumer(_ context.Context, c *Change) error {
 	if err != nil {
 		return err
 	}
-	if mistake != "" && stored == "" { // the node decides about a filter that replaces another
+	if mistake != "" && marked(cfg).Filter != marked(client.ConsumerConfig{Filter: stored}).Filter {
 		return c.is.wrong("/filter", "%s", mistake)
 	}
 	c.warn(review.Warnings()...)

@@ -84,7 +84,7 @@ function describe(problem: Problem): string {
     if (error.snippet) lines.push(error.snippet.replace(/^/gm, "      "));
   }
   if (problem.outcome === "unknown" && problem.id && problem.code !== "id_used") {
-    lines.push(`  It may have been applied. To find out, send it again under the id ${problem.id}.`);
+    lines.push(`  It may have been applied. To find out, send it again under the id ${problem.id}, within a day.`);
   }
   return lines.join("\n");
 }

@@ -49,7 +49,7 @@ class LockstepError(Exception):
     def __str__(self) -> str:
         text = f"{self.code}: {self.detail}"
         if self.outcome == "unknown" and self.id:
-            text += f"; to learn the outcome, send the same request again under the id {self.id}"
+            text += f"; to learn the outcome, send it again within a day under the id {self.id}"
         return text
 
 
