@@ -105,6 +105,11 @@ func TestRelayedSchemasAreGuarded(t *testing.T) {
 		if guarded := strings.Contains(string(w.seen), "\r\nIf-Match: \"0\"\r\n"); guarded != one.guarded {
 			t.Errorf("%+v was forwarded as\n%s", one, w.seen)
 		}
+		// An older node drops unless it is told not to, and doesn't know allow.
+		line, _, _ := strings.Cut(string(w.seen), "\r\n")
+		if strings.Contains(line, "allow") || strings.Contains(line, "drops=refuse") == (one.query == "?drops=allow") {
+			t.Errorf("%+v was forwarded as %s", one, line)
+		}
 	}
 }
 

@@ -143,6 +143,7 @@ func encodeRequest(rq *Request, body []byte, deadline time.Time, name, text stri
 		return nil, err
 	}
 	rq.guard(h)
+	rq.passConsent(h)
 	for _, hop := range [...]string{"Connection", "Expect", "Transfer-Encoding", "Keep-Alive", "Te", "Trailer", "Upgrade", headerSpareIDs} {
 		h.Del(hop)
 	}

@@ -3328,6 +3328,7 @@ components:
         dead: {type: integer, format: int64}
         oldest: {type: string, format: date-time, description: 'When the first unacknowledged message became due'}
         last_error: {type: string}
+        broken: {type: string, description: 'How a schema change has broken its filter or its dead letters'}
         warnings: {type: array, items: {type: string}, description: 'Likely mistakes in the filter. Only the answer to a PUT has them'}
     ClusterStatus:
       type: object

@@ -89,7 +89,7 @@ func withDerived(doc, derived []byte) []byte {
 
 // putSchema replaces the schema, or only checks it.
 func (s *Server) putSchema(rq *Request) *api.Problem {
-	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.Flag("dry_run", false), Drops: api.Consent(rq.Text("drops"))}
+	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.Flag("dry_run", false), Drops: rq.consent("drops")}
 	change.UpdateTimeZones = rq.Flag("update_time_zones", false)
 	if _, about, err := mime.ParseMediaType(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderContentDisposition))); err == nil {
 		change.File = about["filename"]
@@ -103,7 +103,7 @@ func (s *Server) putSchema(rq *Request) *api.Problem {
 // changeSchema makes a change and responds with its result.
 func (s *Server) changeSchema(rq *Request, change api.SchemaPut) *api.Problem {
 	f := rq.local
-	change.Breaks = api.Consent(rq.Text("breaks"))
+	change.Breaks = rq.consent("breaks")
 	change.HideRoles = rq.Require(callers.Administer, "") != nil
 	if p := rq.AwaitPrimary(); p != nil {
 		return p

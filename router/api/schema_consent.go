@@ -57,9 +57,12 @@ func (p *SchemaPlan) LossPlaces() (places []string) {
 // LosesData reports whether the change needs drops=allow. A list of dependants that was cut may hide a loss.
 func (p *SchemaPlan) LosesData() bool { return p.LossPlaces() != nil || p.MoreDependants > 0 }
 
-// BreaksOthers reports whether the change needs breaks=allow. Whoever accepts a loss also accepts that the data's
-// readers lose it, so those don't count.
-func (p *SchemaPlan) BreaksOthers() bool {
+// BreaksOthers reports whether the change needs breaks=allow.
+func (p *SchemaPlan) BreaksOthers() bool { return p.MoreDependants > 0 || p.FirstOther() >= 0 }
+
+// FirstOther returns the index of the first dependant that needs breaks=allow, or -1. Whoever accepts a loss
+// also accepts that the data's readers lose it, so those don't count.
+func (p *SchemaPlan) FirstOther() int {
 	lost := p.LossPlaces()
 	isOther := func(d SchemaDependant) bool {
 		switch d.Kind {
@@ -71,5 +74,5 @@ func (p *SchemaPlan) BreaksOthers() bool {
 		}
 		return true
 	}
-	return p.MoreDependants > 0 || slices.ContainsFunc(p.Dependants, isOther)
+	return slices.IndexFunc(p.Dependants, isOther)
 }

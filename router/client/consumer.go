@@ -83,6 +83,7 @@ type ConsumerInfo struct {
 	Dead         int64     `json:"dead"`
 	Oldest       time.Time `json:"oldest"` // of the oldest unacknowledged message; zero if there is none
 	LastError    string    `json:"last_error"`
+	Broken       string    `json:"broken,omitempty"`   // how a schema change has broken its filter or dead letters
 	Warnings     []string  `json:"warnings,omitempty"` // about the filter; only from Put
 
 	Raw stdjson.RawMessage `json:"-"` // nil within a list

@@ -246,6 +246,11 @@ func TestWhichGroupsHeal(t *testing.T) {
 		}
 		wantParts(t, m.must("GET", fmt.Sprintf("/v1/groups/g%d/settings", i), ""), `"moves":"`+c.moves+`"`)
 	}
+	// The groups of earlier versions are manual, because they lack the setting. A fork keeps that.
+	m.must("PUT", "/v1/groups/g1/settings", `{"moves": null}`)
+	m.must("PUT", "/v1/groups/g1/schema", "{}")
+	m.must("POST", "/v1/groups/kept/restore?from=g1&history=true", "")
+	wantParts(t, m.must("GET", "/v1/groups/kept/settings", ""), `"moves":"manual"`)
 	// Earlier command lines would reset what they don't know.
 	if _, text := m.asWithAgent("lockstep", "/v1/groups/g0/settings"); strings.Contains(text, "moves") {
 		t.Errorf("an earlier command line gets %s", text)

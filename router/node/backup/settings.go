@@ -29,13 +29,9 @@ func takeSettings(spec *api.RestoreSpec, recorded string, cat *catalog.Catalog) 
 	}
 	if keeps {
 		spec.Settings, spec.Labels = settings, was.Labels
-	}
-	if !spec.OfCluster { // that group is not new, so it moves its copies as before
-		spec.Settings = admin.SettingsOfNewGroup(cat, spec.GroupSpec)
-	}
-	if keeps {
 		return nil, nil
 	}
+	spec.Settings = admin.SettingsOfNewGroup(cat, spec.GroupSpec)
 	maps.DeleteFunc(settings, func(key string, value any) bool { return reflect.DeepEqual(value, spec.Settings[key]) })
 	leftOut = slices.Sorted(maps.Keys(settings))
 	onlyReserved := len(was.Labels) == 1 && callers.IsReserved(was.Labels) // that label is never left out

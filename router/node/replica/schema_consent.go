@@ -47,7 +47,7 @@ func (c *Replica) objection(doc *rehearsal, put *api.SchemaPut, revision uint64)
 }
 
 func firstBreak(plan *api.SchemaPlan) string {
-	text := plan.Dependants[0].Detail
+	text := plan.Dependants[max(plan.FirstOther(), 0)].Detail
 	if more := len(plan.Dependants) - 1 + plan.MoreDependants; more > 0 {
 		text += fmt.Sprintf(" (and %d more in the plan)", more)
 	}

@@ -48,6 +48,7 @@ type consumerStatus struct {
 	Dead         uint64      `json:"dead"`
 	Oldest       string      `json:"oldest,omitempty"`
 	LastError    string      `json:"last_error,omitempty"`
+	Broken       string      `json:"broken,omitempty"`
 	Warnings     []string    `json:"warnings,omitempty"` // only for a put
 }
 
@@ -120,6 +121,7 @@ func (t request) consumerStatus(v View, c *topic.ConsumerStatus) consumerStatus 
 		Filter: c.Filter, Push: c.Push, Paused: c.Paused, Waiting: c.Waiting, Leased: c.Leased, Acknowledged: c.Acknowledged,
 		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: api.OptionalTime(c.OldestMillis), LastError: c.LastError, Began: began(c.Origin),
 	}
+	out.Broken = c.Broken
 	if c.Sought != c.Origin {
 		out.Moved = cmp.Or(began(c.Sought), "start")
 	}

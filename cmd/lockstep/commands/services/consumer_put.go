@@ -31,7 +31,7 @@ func consumerPut(a *cli.App) *cobra.Command {
 		if err != nil && !isNew {
 			return before, err
 		}
-		config, err := given.appliedTo(before.ConsumerConfig)
+		config, err := given.appliedTo(&before)
 		if err != nil {
 			return before, err
 		}
@@ -58,7 +58,7 @@ func (f *consumerFlags) add(set *pflag.FlagSet) {
 	set.Var((*positionFlag)(&f.config.From), "from", "where a new consumer begins (default start)")
 	set.StringVar(&f.config.Mode, "mode", "", "`MODE`: shared among workers (the default), or ordered")
 	set.DurationVar(&f.config.Lease, "lease", 0, "how long a worker has a message before it returns (default 30s)")
-	set.IntVar(&f.config.Attempts, "attempts", 0, "deliveries before a message is dead (default: 5 with --dead-letters, otherwise no limit)")
+	set.IntVar(&f.config.Attempts, "attempts", 0, "deliveries before a message is dead (for a new consumer: 5 with --dead-letters, otherwise no limit)")
 	set.StringVar(&f.config.DeadLetters, "dead-letters", "", "the `TOPIC` for dead messages")
 	set.StringVar(&f.config.Filter, "filter", "", "deliver only messages for which this `EXPRESSION` over key and value is true")
 	set.StringVar(&f.push.URL, "push", "", "post the messages to this `URL`")
@@ -79,7 +79,11 @@ func (f *consumerFlags) readHeaders() error {
 }
 
 // appliedTo returns a consumer's settings with those that were given.
-func (f *consumerFlags) appliedTo(c client.ConsumerConfig) (_ client.ConsumerConfig, err error) {
+func (f *consumerFlags) appliedTo(before *client.ConsumerInfo) (c client.ConsumerConfig, err error) {
+	c = before.ConsumerConfig
+	if before.Broken != "" && c.DeadLetters != "" && !f.set.Changed("dead-letters") { // another topic may have the name by now
+		return c, cli.Usagef("give --dead-letters too, because a schema change has broken the consumer: %s", cli.Plain(before.Broken))
+	}
 	c.From = f.config.From
 	if f.set.Changed("mode") {
 		c.Mode = f.config.Mode

@@ -18,12 +18,14 @@ func TestAPutKeepsWhatItLeavesOut(t *testing.T) {
 	}
 	type config = client.ConsumerConfig
 	for _, one := range []struct {
-		flags   string
-		change  func(*config)
-		refusal string
+		flags           string
+		change          func(*config)
+		broken, refusal string
 	}{
 		{flags: "", change: func(*config) {}},
 		{flags: "--lease=2m", change: func(c *config) { c.Lease = 2 * time.Minute }},
+		{flags: "--lease=2m", broken: "topic failed was dropped", refusal: "give --dead-letters too"},
+		{flags: "--dead-letters=failed", broken: "topic failed was dropped", change: func(*config) {}},
 		{flags: "--filter=", change: func(c *config) { c.Filter = "" }},
 		{flags: "--push=", change: func(c *config) { c.Push = nil }},
 		{flags: "--push=https://crm.example/b", change: func(c *config) { c.Push.URL = "https://crm.example/b" }},
@@ -42,7 +44,7 @@ func TestAPutKeepsWhatItLeavesOut(t *testing.T) {
 		if err := given.readHeaders(); err != nil {
 			t.Fatal(err)
 		}
-		got, err := given.appliedTo(stored())
+		got, err := given.appliedTo(&client.ConsumerInfo{ConsumerConfig: stored(), Broken: one.broken})
 		if one.refusal != "" {
 			if err == nil || !strings.Contains(err.Error(), one.refusal) {
 				t.Errorf("%s: got %v, want %q", one.flags, err, one.refusal)
