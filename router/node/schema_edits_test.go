@@ -43,7 +43,10 @@ func TestTheSwitchToSafeDefaultsNeedsTheEditsThatStatusNames(t *testing.T) {
 	admin("PUT", schema+"?language=10", edited, 200, `"changed":false`)
 	admin("GET", schema, "", 200, `"language":10`)
 	admin("POST", "/v1/groups/g/transactions", bill, 200, `"result":3`)
-	m.answerLacks(token, "/v1/status", "needs an edit")
+	awaits(t, "the status asks for no edit", func() bool {
+		_, status := m.as(token, "GET", "/v1/status", "")
+		return !strings.Contains(status, "needs an edit")
+	})
 }
 
 func TestANewColumnGetsValuesThatNoOtherGroupHas(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/schema/tree"
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -19,12 +20,12 @@ func (pl *Placer) newMistakes(cat *catalog.Catalog, p *policy.Policy) (mistakes 
 	known := set.Displacements(p.Name, groups)
 	for _, text := range set.With(p).Displacements(p.Name, groups) {
 		if !slices.Contains(known, text) {
-			mistakes = append(mistakes, policy.Problem{Pointer: "require", JSONPointer: "/require", Detail: text})
+			mistakes = append(mistakes, policy.Problem{Fault: tree.Invalid, Pointer: "require", JSONPointer: "/require", Detail: text})
 		}
 	}
 	keepsTask := slices.ContainsFunc(set.Policies(), func(was *policy.Policy) bool { return was.Name == p.Name && was.Task == p.Task })
 	if text := misspeltTask(cat, p); text != "" && !keepsTask {
-		mistakes = append(mistakes, policy.Problem{Pointer: "task", JSONPointer: "/task", Detail: text})
+		mistakes = append(mistakes, policy.Problem{Fault: tree.Invalid, Pointer: "task", JSONPointer: "/task", Detail: text})
 	}
 	return mistakes
 }
