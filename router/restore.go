@@ -28,7 +28,7 @@ const (
 
 // chooseHistory refuses a fork that doesn't choose. Forks are often made for other readers than the original has.
 const chooseHistory = "history: the readers of a fork can see deleted rows in its history; give history=true to keep that, or history=false to leave it out. " +
-	"A lockstep command before version 0.2.0 has only --no-history: upgrade it to get --with-history"
+	"A command line before version 0.2.0 has only --no-history: upgrade it to get --with-history"
 
 // Restores creates groups from recordings. Refusals are an *api.Problem.
 type Restores interface {

@@ -149,7 +149,7 @@ func TestSlowACutKeepsTheTotal(t *testing.T) {
 	server := "--server=" + info.Nodes[0].HTTP
 	const each = 1_000_000
 	must(t, "tx", "bank", "open", "id=a", "owner=A", fmt.Sprint("balance:=", each), server)
-	must(t, "group", "fork", "bank", "us", server)
+	must(t, "group", "fork", "bank", "us", "--with-history", server)
 	cl := connect(t, info.Nodes[0].HTTP)
 	add := func(group string, amount int) client.Part {
 		return client.Part{Group: group, Steps: json.RawMessage(fmt.Sprintf(`[{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "row.balance + %d"}}}]`, amount))}
@@ -260,7 +260,7 @@ func TestBackupCommands(t *testing.T) {
 	if out := run("restore", backup, "--group", "copy"); !strings.Contains(out, "copy, as bank was at revision") {
 		t.Errorf("restored:\n%s", out)
 	}
-	run("group", "fork", "bank", "trial")
+	run("group", "fork", "bank", "trial", "--with-history")
 	for group, balance := range map[string]string{"bank": "40", "copy": "70", "trial": "40"} {
 		if out := run("query", group, `{"steps": [{"get": {"table": "accounts", "key": ["'alice'"], "as": "a"}}], "return": "a.balance"}`); !strings.Contains(out, balance) {
 			t.Errorf("in %s alice has %s, not %s", group, out, balance)

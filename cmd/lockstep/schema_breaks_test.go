@@ -72,7 +72,7 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	script(cli.ExitDone, "run 2 finished", "schema", "run", "g", "fix", "--over", "t", "--keep-finished")
 	script(cli.ExitDone, "run 1 finished", "schema", "run", "g", "fix", "--over", "lines", "--keep-finished")
 	script(cli.ExitUsage, "leave out", "schema", "run", "g", "fix", "--over", "t", "--keep-finished", "--again")
-	script(cli.ExitDone, "id is part of the key", "schema", "check", lines("", fix("2")+"schedules: {s: {every: 1h, call: fix, over: t, params: {id: 1}}}"))
+	script(cli.ExitRefused, "id is part of the key", "schema", "check", lines("", fix("2")+"schedules: {s: {every: 1h, call: fix, over: t, params: {id: 1}}}"))
 	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, plain), "--yes")
 	script(cli.ExitDone, "without its references", "schema", "restore", "g", "lines", "--yes")
 

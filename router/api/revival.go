@@ -6,5 +6,5 @@ func (o RecoveryOrder) CheckRevival(mayRevive bool) error {
 		return nil
 	}
 	return Invalid("/revive_access", "the catalog goes back in time, so revoked tokens may work again: "+
-		"confirm that with --revive-access, or over HTTP with revive_access; if your lockstep command lacks that flag, upgrade it")
+		"confirm that with --revive-access, or over HTTP with revive_access; if your command line lacks that flag, upgrade it")
 }

@@ -67,7 +67,7 @@ func newPlantation(t *testing.T, nodes, copies int, change ...func(*node.Config)
 	p := &plantation{t: t, copies: copies}
 	p.nodes = cluster(t, nodes, 0, append([]func(*node.Config){p.configure}, change...)...)
 	n1 := p.nodes[0]
-	n1.awaitFormat(engine.FormatTenants)
+	n1.awaitFormat(engine.NewestFormat)
 	n1.must("POST", "/v1/groups", fmt.Sprintf(`{"name": "bank", "nodes": ["%s"]}`, strings.Join([]string{"n1", "n2", "n3"}[:copies], `", "`)))
 	n1.must("PUT", "/v1/groups/bank/schema", erasedSchema)
 	n1.must("PUT", "/v1/groups/bank/settings", fmt.Sprintf(`{"key_retention": %q}`, erasureKeyRetention))

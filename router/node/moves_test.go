@@ -233,7 +233,7 @@ func testMovesOfHiddenGroups(t *testing.T) {
 func TestWhichGroupsHeal(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
-	m.awaitFormat(engine.FormatTenants)
+	m.awaitFormat(engine.NewestFormat)
 	for i, c := range []struct{ spec, moves string }{
 		{`"copies": 1`, "heal"},
 		{`"nodes": ["n1"]`, "heal"},

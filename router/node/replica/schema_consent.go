@@ -10,7 +10,7 @@ import (
 )
 
 // upgradeToConsent ends a refusal of a request that says nothing about the harm, as those of earlier commands do.
-const upgradeToConsent = ". A lockstep command or client before version 0.2.0 can't send that: upgrade it"
+const upgradeToConsent = ". A command line or client before version 0.2.0 can't send that: upgrade it"
 
 // objection returns the error for a plan that does harm without the request's consent, or nil. Both errors have
 // the whole plan, so that a person needs to be asked only once.

@@ -57,7 +57,7 @@ func TestAForkSaysThatItUsesTheOldSitesBackups(t *testing.T) {
 		defer node.Close()
 		var said strings.Builder
 		cmd := GroupFork(&cli.App{Out: io.Discard, Err: &said})
-		cmd.SetArgs([]string{"bank@7", "then", "--server", node.URL})
+		cmd.SetArgs([]string{"bank@7", "then", "--with-history", "--server", node.URL})
 		if err := cmd.ExecuteContext(t.Context()); err != nil || strings.Contains(said.String(), oldSiteWarning) != want {
 			t.Errorf("of revision %d: %s%v", restored, &said, err)
 		}
