@@ -42,3 +42,27 @@ func TestOnlyClusterInitStartsWaitingNodes(t *testing.T) {
 	again := must(t, "auth", "enable", "--name", "root", "--server", http[0], "--token-file", filepath.Join(data, datadir.RecoveryFile))
 	must(t, "token", "list", "--server", http[1], "--token", strings.TrimSpace(again))
 }
+
+// The new node listens on loopback, but advertises another name. The original was open, and had no admin.
+func TestSlowARestoreTakesTheRecoveryTokenAndKeepsAuthentication(t *testing.T) {
+	t.Parallel()
+	original, _ := newNodes(t, nil, "n1")
+	ready(t, original.servers)
+	original.create("1")
+	vault := t.TempDir()
+	original.run("cluster", "backup", "--out", vault)
+
+	data, address := t.TempDir(), freeAddress(t)
+	begin(t, "serve", "--name", "m1", "--data", data, "--http", "m1.invalid:7400", "--http-listen", address, "--raft", freeAddress(t), "--insecure", "--bootstrap")
+	ready(t, address)
+	fresh := ledgers{t, address, ""}
+	fresh.fails("recovery.token", "cluster", "restore", vault)
+	code, out, errs := outcome(t, "cluster", "restore", vault, "--server", address, "--token-file", filepath.Join(data, datadir.RecoveryFile))
+	_, printed, _ := strings.Cut(errs, "LOCKSTEP_TOKEN=")
+	if code != 0 || !strings.Contains(out, "this cluster keeps it on") || printed == "" {
+		t.Fatalf("the restore: %d %s %s", code, out, errs)
+	}
+	fresh.fails("unauthenticated", "sql", "eu", "select * from accounts")
+	fresh.token = strings.Fields(printed)[0]
+	fresh.run("sql", "eu", "select * from accounts")
+}
