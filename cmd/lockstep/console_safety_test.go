@@ -12,6 +12,7 @@ tables:
   people:
     columns: {id: {type: int}, name: {type: string}, stock: {type: int, default: "0"}}
     key: [id]
+  costs: {key: [item], columns: {item: {type: string}, cents: {type: int}}}
 procedures:
   weigh: {params: {grams: double}, body: "return params.grams"}`
 
@@ -21,6 +22,8 @@ func TestSlowTheConsoleIsSafeByDefault(t *testing.T) {
 	c.run("group", "create", "shop", "--copies", "3")
 	c.run("schema", "apply", "shop", tempFile(t, "shop.yaml", safetySchema))
 	c.forgetsTheChoicesForAFile()
+	c.leavesOutTotals()
+	c.saysWhatItGuards()
 	c.refusesAmbiguousNumbers()
 	c.countsOnlyWhatItKnows()
 	c.keepsAColleaguesPolicy()
@@ -41,6 +44,22 @@ func (c *securedConsole) forgetsTheChoicesForAFile() {
 	c.equals(`document.querySelector("#existing").value`, "reject")
 	c.press("#add-rows")
 	c.sees("#outcome", "60 added")
+}
+
+func (c *securedConsole) leavesOutTotals() {
+	c.open("#/groups/shop/tables/costs/add")
+	c.sees("h2", "costs")
+	c.choosesCSV(`"item,cents\nrent,700\nTotal care,50\nTotal:,750\n"`)
+	c.sees(".errors tr", "this row is a total of other rows")
+	c.equals(texts("#sample tbody td:nth-child(2)"), "rent|Total care")
+}
+
+func (c *securedConsole) saysWhatItGuards() {
+	c.open("#/groups/shop/sql")
+	c.write("#sql", "select '+49 30 123' as phone, '=1+1' as formula")
+	c.press("#run")
+	c.downloads("#csv", "phone,formula\r\n+49 30 123,'=1+1\r\n")
+	c.sees(".guards", "1 text got a ' in front")
 }
 
 func (c *securedConsole) refusesAmbiguousNumbers() {

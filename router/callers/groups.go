@@ -31,8 +31,24 @@ func narrower(a, b string) (pattern string, ok bool) {
 		return a, access.Covers(b, a)
 	case !strings.Contains(b, "*"):
 		return b, access.Covers(a, b)
+	case !mayOverlap(a, b):
+		return "", false
 	case len(b) > len(a):
 		return b, true
 	}
 	return a, true
+}
+
+// mayOverlap reports whether a name can match two patterns with stars. Only their ends can rule that out.
+func mayOverlap(a, b string) bool {
+	startA, endA := ends(a)
+	startB, endB := ends(b)
+	startsAgree := strings.HasPrefix(startA, startB) || strings.HasPrefix(startB, startA)
+	endsAgree := strings.HasSuffix(endA, endB) || strings.HasSuffix(endB, endA)
+	return startsAgree && endsAgree
+}
+
+// ends returns what a pattern has before its first star, and after its last.
+func ends(pattern string) (start, end string) {
+	return pattern[:strings.Index(pattern, "*")], pattern[strings.LastIndex(pattern, "*")+1:]
 }

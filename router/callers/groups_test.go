@@ -16,6 +16,7 @@ func TestGroupsOfAToken(t *testing.T) {
 		"clerk clerk@shop":        "shop",
 		"tenant":                  "tenant-*",
 		"tenant@tenant-a clerk":   "shop tenant-a",
+		"tenant@eu-*":             "",
 		"reader":                  "*",
 		"reader@bank writer@eu-*": "bank eu-*",
 	} {

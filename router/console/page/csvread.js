@@ -2,6 +2,7 @@
 
 import { calendar, fractional, isFormula, numeric, readValue, Unfit, Unreadable } from "./cells.js";
 import { cutCurrency } from "./csvmoney.js";
+import { totalFinder } from "./csvtotals.js";
 
 /**
  * @typedef {{line: number, raw: string, cells: {text: string, quoted: boolean}[], error?: string, broken: boolean}} CSVRecord
@@ -9,6 +10,7 @@ import { cutCurrency } from "./csvmoney.js";
  */
 
 const headerLines = 100; // titles may come before the header
+const countsTwice = "this row is a total of other rows, which would then count twice; lockstep import --totals keep adds it";
 const fold = name => name.toLowerCase().replace(/[\s_]/g, "");
 
 /** columnFor returns the column that a header names, or "". */
@@ -135,9 +137,12 @@ export function convert(table, { separator, header, records }, mapping, options)
     return !message;
   });
   const read = places.map((at, i) => readColumn(columns[i], whole.map(r => r.cells[at]), separator, options));
+  const isTotal = totalFinder(columns);
   whole.forEach((record, n) => {
     const cells = read.map(column => column[n]), wrong = cells.findIndex(c => c.message);
-    if (wrong < 0) rows.push({ record, values: cells.map(c => c.value) });
+    const values = cells.map(c => c.value ?? null);
+    if (isTotal(record, values)) rejected.push({ record, message: countsTwice });
+    else if (wrong < 0) rows.push({ record, values });
     else rejected.push({ record, column: columns[wrong].name, value: record.cells[places[wrong]].text, message: cells[wrong].message, ambiguous: cells[wrong].ambiguous });
   });
   return { columns, places, rows, rejected };

@@ -1,6 +1,6 @@
 // The result of a statement: a sortable table with pages, and downloads.
 
-import { numeric, textual } from "./cells.js";
+import { needsGuard, numeric, textual } from "./cells.js";
 import { write } from "./exact.js";
 import { h, fill, button, number, plural, span, download } from "./dom.js";
 import { cell } from "./values.js";
@@ -27,15 +27,20 @@ function sorted(rows, i, column, direction) {
     .sort((a, b) => direction * (a[0] - b[0] || (a[1] > b[1]) - (a[1] < b[1]))).map(keyed => keyed[2]);
 }
 
-// csv has the node's format: null is an empty field, and empty text has quotes.
+// csv has the node's format: null is an empty field, and empty text has quotes. guarded counts the texts that got a '.
 function csv(columns, rows) {
   const quote = text => /^$|^\s|\s$|[",;|\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-  // A spreadsheet must not run text as a formula. The rule is that of package csvfield.
-  const escape = text => /^'*([ \t\n\f\r]*[-=+@]|[\t\r])/.test(text) ? "'" + text : text;
+  let guarded = 0;
+  const escape = text => {
+    if (!needsGuard(text)) return text;
+    guarded++;
+    return "'" + text;
+  };
   const isText = (v, type) => textual({ type }) || !/^-[\d.]+s?$/.test(v);
   const plain = (v, type) => typeof v !== "string" || type === "json" ? write(v) : isText(v, type) ? escape(v) : v;
   const field = (v, i) => v === null ? "" : quote(plain(v, columns[i].type));
-  return [columns.map(c => quote(escape(c.name))), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n").join("");
+  const lines = [columns.map(c => quote(escape(c.name))), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n");
+  return { lines, guarded };
 }
 
 // result shows rows. part is the title of one among several results, which has no chart and no ids.
@@ -64,12 +69,19 @@ export function result(group, { revision, columns, rows }, { ms, plan, part }) {
     show(0);
   }
 
+  const notice = h("div", { class: "quiet guards", role: "status" });
+  function downloadCSV() {
+    const { lines, guarded } = csv(columns, rows);
+    download(`${group}-${revision}.csv`, "text/csv", lines);
+    fill(notice, guarded > 0 && `${plural(guarded, "text")} got a ' in front, so that a spreadsheet runs no formula. JSON has none.`);
+  }
+
   show(0);
   return [
     h("div", { class: "head" }, h("h2", null, part ?? (plan ? "Plan" : "Result")), h("span", { class: "quiet", role: !part && "status" }, plural(rows.length, "row"), !part && ` at revision ${number(revision)}, in ${span(ms)}`),
       h("div", { class: "buttons end" },
-        button({ id: !part && "csv", class: "small" }, "Download CSV", () => download(`${group}-${revision}.csv`, "text/csv", [csv(columns, rows)])),
+        button({ id: !part && "csv", class: "small" }, "Download CSV", downloadCSV),
         button({ id: !part && "json", class: "small" }, "Download JSON", () => download(`${group}-${revision}.json`, "application/json", [write({ revision, columns, rows })])))),
-    !plan && !part && chart(columns, rows), table, rows.length > pageRows && h("div", { class: "buttons" }, previous, next, range),
+    notice, !plan && !part && chart(columns, rows), table, rows.length > pageRows && h("div", { class: "buttons" }, previous, next, range),
   ];
 }
