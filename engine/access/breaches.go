@@ -66,6 +66,13 @@ func (r *Role) Breaches(s *program.Compiled) []Breach {
 	return slices.Compact(all)
 }
 
+// DependsOnSchema reports whether a schema could give the role a breach under call.
+func (r *Role) DependsOnSchema() bool {
+	limitsCall := slices.ContainsFunc(r.Call, func(rule Rule) bool { return limits(rule.When) && rule.When != never })
+	limitsRows := slices.ContainsFunc(r.rowConditions(), func(c RowRule) bool { return limits(c.When) })
+	return len(r.Call) > 0 && (limitsCall || limitsRows)
+}
+
 // NewBreaches lists the breaches that a schema change causes. old is nil before a group's first schema.
 // Those that the role has already don't count, so that they never hold up other work on the schema.
 func (r *Role) NewBreaches(old, next *program.Compiled) []Breach {

@@ -99,16 +99,26 @@ func (c permittedCall) getsAround(use tableUse) bool {
 // tiesParamsToCaller reports whether the rule's when chooses the params that each caller may send. That stands
 // for conditions on rows. A limit on an amount, or on the caller alone, says nothing about whose rows are used.
 func (c permittedCall) tiesParamsToCaller() bool {
-	env, expressions := c.schema.Env(), []string{c.rule.When}
-	for _, name := range slices.Sorted(maps.Keys(c.role.Lookups)) {
-		if env.Uses(c.rule.When, name) {
-			expressions = append(expressions, c.role.Lookups[name].Key...)
+	return c.needsTestOf(c.rule.When, paramsName, program.CallerName)
+}
+
+const paramsName = "params"
+
+// needsTestOf reports whether a condition holds only after one test that uses all of some variables, itself or in a lookup's key.
+func (c permittedCall) needsTestOf(condition string, variables ...string) bool {
+	env := c.schema.Env()
+	return condition != "" && env.Needs(condition, func(uses func(string) bool) bool {
+		lacks := func(variable string) bool {
+			inKey := func(part string) bool { return env.Uses(part, variable) }
+			for _, name := range slices.Sorted(maps.Keys(c.role.Lookups)) {
+				if uses(name) && slices.ContainsFunc(c.role.Lookups[name].Key, inKey) {
+					return false
+				}
+			}
+			return !uses(variable)
 		}
-	}
-	uses := func(variable string) bool {
-		return slices.ContainsFunc(expressions, func(src string) bool { return env.Uses(src, variable) })
-	}
-	return uses("params") && uses(program.CallerName)
+		return !slices.ContainsFunc(variables, lacks)
+	})
 }
 
 // bypasses finds the limited tables in which a procedure does more than the caller's own steps could.
@@ -190,19 +200,42 @@ func (c permittedCall) limitsDelayed(target *program.Program, t *schema.Table) b
 
 // skippedConditions finds the procedures that the role permits only under a when, and that this rule reaches without it.
 func (c permittedCall) skippedConditions() (all []Breach) {
-	if c.rule.When != "" {
-		return nil
-	}
 	if c.rule.Name == All && c.role.permitsOnlyWhen(c.schema, c.procedure) {
 		all = append(all, c.breach(cause{kind: skipsWhen}, `the rule "*" of `, ` permits it without the when of its own rule; list the procedures instead of "*"`))
 	}
 	for _, callee := range unjudgedCallees(c.schema, c.procedure) {
-		if callee != c.procedure && c.role.permitsOnlyWhen(c.schema, callee) {
-			all = append(all, c.breach(cause{kind: skipsWhen, callee: callee.Name}, "it calls "+callee.Name+" without the when that ",
-				" has for that procedure; "+c.insteadOfWildcard()+`give the call its own when: CONDITION, or when: "true" if that is intended`))
+		if callee == c.procedure || !c.role.permitsOnlyWhen(c.schema, callee) {
+			continue
+		}
+		if missing := c.missingTest(callee); missing != "" {
+			advice := c.insteadOfWildcard() + "give the call " + missing + `, or when: "true" if that is intended`
+			all = append(all, c.breach(cause{kind: skipsWhen, callee: callee.Name}, "it calls "+callee.Name+" without the when that ", " has for that procedure; "+advice))
 		}
 	}
 	return all
+}
+
+// missingTest says what the rule's when lacks to stand for that of a called procedure, or is empty. A test of the
+// caller can't replace a limit on an amount, nor the reverse.
+func (c permittedCall) missingTest(callee *program.Program) string {
+	switch c.rule.When {
+	case intended:
+		return ""
+	case "":
+		return "its own when: CONDITION"
+	}
+	variables := []string{program.CallerName}
+	if len(c.procedure.Params) > 0 { // or else the caller has nothing to choose
+		variables = append(variables, paramsName)
+	}
+	for _, variable := range variables {
+		skipsTest := func(rule Rule) bool { return !c.needsTestOf(rule.When, variable) }
+		isNeeded := !slices.ContainsFunc(c.role.rulesFor(c.schema, callee), skipsTest)
+		if isNeeded && skipsTest(c.rule) {
+			return "a when that tests " + variable + " too"
+		}
+	}
+	return ""
 }
 
 // permitsOnlyWhen reports whether the role names a procedure, and each time with a when.

@@ -22,6 +22,7 @@ func TestACallNeedsTheConditionsOfItsRole(t *testing.T) {
 	const (
 		titles   = "procedures.titles: this role reaches all rows of tickets"
 		closes   = "procedures.close: this role reaches all rows of tickets"
+		ofCaller = "lookups: {me: {table: members, key: [caller.claims.tenant, caller.user]}}\nread: [{table: tickets, when: row.n > 0}]\n"
 		ofParams = "lookups: {p: {table: members, key: [params.tenant, caller.user]}}\nread: [{table: tickets, when: row.n > 0}]\n"
 	)
 	for _, c := range []struct {
@@ -49,6 +50,10 @@ func TestACallNeedsTheConditionsOfItsRole(t *testing.T) {
 		{ownTickets + "call: [{procedure: close, when: params.tenant != 'root', rows: {tickets: 'true'}}]", nil},
 		{ownTickets + "call: [{procedure: close, when: params.tenant == caller.claims.tenant}]", nil},
 		{ofParams + "call: [{procedure: close, when: p != null}]", nil},
+		{ofParams + "call: [{procedure: close, when: p != null && size(params.tenant) < 9}]", nil},
+		{ofCaller + "call: [{procedure: close, when: me != null && params.tenant != 'root'}]", []string{closes}},
+		{ofCaller + "call: [{procedure: close, when: params.tenant == me.tenant}]", nil},
+		{ofCaller + "call: [{procedure: close, when: params.tenant == me.tenant || params.tenant == 'public'}]", []string{closes}},
 
 		{ownTickets + "call: [{procedure: close, rows: {members: m != null}}]", []string{closes}},
 		{"call: [{procedure: close, rows: {members: row.user == caller.name}}]", []string{"it never uses members, so that condition of this role"}},
@@ -79,6 +84,7 @@ procedures:
   pay: {params: {amount: int}, body: "upsert folders {id: params.amount}"}
   pay_more: {body: "call pay(amount: 1000)"}
   pay_soon: {body: "later pay(amount: 1000) in 1s id 'a'"}
+  wrap: {params: {amount: int}, body: "call pay(amount: params.amount)"}
   queue: {private: true, body: "later pay(amount: 1000) in 1s id 'b'"}
   pay_later: {body: "later queue() in 1s id 'a'"}`
 
@@ -109,7 +115,10 @@ func TestNoDetourGetsAroundACondition(t *testing.T) {
 		{"call: [pay_soon, " + small + "]", nil}, // the later step checks the when
 		{"call: [{procedure: pay_more, when: 'true'}, " + small + "]", nil},
 		{"call: [pay_more, pay]", nil},
-		{"call: ['*', " + small + "]", []string{`procedures.pay: the rule "*" of this role permits it without the when`, skips, skips}},
+		{"call: [{procedure: wrap, when: has(caller.user)}, " + small + "]", []string{"a when that tests params too"}},
+		{"call: [{procedure: wrap, when: has(caller.user) && params.amount < 50}, " + small + "]", nil},
+		{"call: [{procedure: wrap, when: params.amount < 50}, {procedure: pay, when: has(caller.user)}]", []string{"a when that tests caller too"}},
+		{"call: ['*', " + small + "]", []string{`procedures.pay: the rule "*" of this role permits it without the when`, skips, skips, skips}},
 	} {
 		wantEach(t, c.rules, breachesOf(roleWith(t, c.rules), s), c.want)
 	}

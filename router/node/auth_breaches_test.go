@@ -37,6 +37,20 @@ func TestEveryNodeRefusesARoleWhoseConditionsDoNotHold(t *testing.T) {
 	}
 }
 
+func TestARoleWithConditionsWaitsForAGroupThatIsDown(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 3, 0)
+	nodes[0].awaitFormat(engine.NewestFormat)
+	nodes[0].must("POST", "/v1/groups", `{"name": "diary", "nodes": ["n3"]}`)
+	nodes[2].must("PUT", "/v1/groups/diary/schema", diarySchema)
+	nodes[2].stop()
+	awaits(t, "the role is refused for the group's sake", func() bool {
+		status, text := nodes[0].as("", "PUT", "/v1/roles/member?dry_run=true", diaryRole+"call: [show]")
+		return status == 503 && strings.Contains(text, "no copy of the group diary answers")
+	})
+	nodes[0].answers("", "PUT", "/v1/roles/member?dry_run=true", diaryRole, 200, `"unchecked":["diary"]`)
+}
+
 func TestASchemaChangeDoesNotGetAroundARole(t *testing.T) {
 	t.Parallel()
 	const schema = "/v1/groups/diary/schema"

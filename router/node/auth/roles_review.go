@@ -23,7 +23,7 @@ const (
 	// opReviewRole asks a node to review a role against its replica of a group.
 	opReviewRole = "review-role"
 	// reviewWait is how long one node may take for that. It is short, because an admin must be able to
-	// narrow a role while a group is down.
+	// take rights away while a group is down.
 	reviewWait = 2 * time.Second
 	// maxRoleWarnings limits an answer, because a role can cover thousands of groups.
 	maxRoleWarnings = 100
@@ -76,6 +76,10 @@ func (au *Authority) reviewInGroups(ctx context.Context, r *access.Role, role pr
 		if !done {
 			review, done = au.reviewElsewhere(ctx, g.Name, role, silent)
 		}
+		if !done && au.needsReview(r, result) {
+			return &api.Problem{Code: "unavailable", Group: g.Name, Detail: "no copy of the group " + g.Name + " answers, so nobody can check that its procedures " +
+				"keep to the role's conditions: try again, or apply the role without its calls, or for other groups only"}
+		}
 		if !done || review.NoSchema {
 			result.Unchecked = append(result.Unchecked, g.Name)
 			continue
@@ -95,6 +99,11 @@ func (au *Authority) reviewInGroups(ctx context.Context, r *access.Role, role pr
 		}
 	}
 	return nil
+}
+
+// needsReview reports whether a role must not be stored unchecked. Before format 10, a group's nodes may be too old to check it.
+func (au *Authority) needsReview(r *access.Role, result *api.RoleResult) bool {
+	return result.Changed && r.DependsOnSchema() && au.Catalog.ClusterFormat() >= engine.FormatSafety
 }
 
 // refuseBreaches refuses a new or changed role. One that is stored as it is stays, so that a deployment
