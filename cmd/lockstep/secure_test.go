@@ -279,6 +279,10 @@ func TestSlowCertRevokeReachesEveryNode(t *testing.T) {
 	if code == 0 || !strings.Contains(errs, "n3 has not confirmed") {
 		t.Errorf("while n3 is away: %d %s", code, errs)
 	}
+	must(t, "cert", "node", "n3", "--dir", c.file("one"), "--out", c.file("spare"))
+	if code, out, errs := c.as("admin", "cert", "revoke", c.file("spare/n3.crt"), "bob", "--dir", c.file("one")); code == 0 {
+		t.Errorf("n3 may still accept bob, although one of its certificates is revoked too: %s %s", out, errs)
+	}
 	c.start("n3")
 	awaitRefusal("bob", "n3")
 
@@ -287,7 +291,7 @@ func TestSlowCertRevokeReachesEveryNode(t *testing.T) {
 	c.put("ca.crl", "one/ca.crl")
 	wait.Until(t, "n1 has kept the list", func() (string, bool) {
 		out := must(t, "cert", "show", c.file("n1/revoked.crl"))
-		return out, strings.Contains(out, "3 certificates")
+		return out, strings.Contains(out, "4 certificates")
 	})
 	if err := os.Remove(c.file("ca.crl")); err != nil {
 		t.Fatal(err)

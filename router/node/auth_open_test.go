@@ -77,14 +77,18 @@ func TestARecoveryTokenReachesGroupsOfOtherNodes(t *testing.T) {
 func TestATokenInPlaceOfANameStaysOutOfTheAuditLog(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		m := cluster(t, 1, 0)[0]
-		secret := m.grant("", "app", "reader")
-		m.answers("", "DELETE", "/v1/auth/tokens/"+secret, "", 404)
+		admin, secret := m.grant("", "admin", "admin"), m.grant("", "app", "reader")
+		m.enableAuthentication(admin)
+		var join struct{ Token string }
+		decode(t, m.answers(admin, "POST", "/v1/tokens", "{}", 201), &join)
+		m.answers(admin, "DELETE", "/v1/tokens/"+join.Token, "", 404)
+		m.answers(admin, "DELETE", "/v1/auth/tokens/"+secret, "", 404)
 		var audit string
 		awaits(t, "the refusal is recorded", func() bool {
-			audit = m.must("GET", "/v1/audit", "")
-			return strings.Contains(audit, `"status":404`)
+			audit = m.answers(admin, "GET", "/v1/audit", "", 200)
+			return strings.Contains(audit, `"action":"delete auth_token"`) && !strings.Contains(audit, `"status":0`)
 		})
-		if strings.Contains(audit, secret) {
+		if strings.Contains(audit, secret) || strings.Contains(audit, join.Token) {
 			t.Errorf("the audit log has the token: %s", audit)
 		}
 	})

@@ -129,10 +129,10 @@ spec:
           ports:
             - {name: http, containerPort: 7400}
             - {name: raft, containerPort: 7500}
-          # Catching up can take a while and must not cause a restart.
+          # Neither waiting for cluster init nor catching up must cause a restart.
           livenessProbe: {httpGet: {path: /healthz, port: http, scheme: HTTPS}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http, scheme: HTTPS}, periodSeconds: 2, timeoutSeconds: 2}
-          startupProbe: {httpGet: {path: /healthz, port: http, scheme: HTTPS}, periodSeconds: 2, failureThreshold: 150}
+          startupProbe: {httpGet: {path: /healthz, port: http, scheme: HTTPS}, periodSeconds: 2, failureThreshold: 1000000}
           resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi}}
           securityContext: *confined
           volumeMounts:

@@ -59,6 +59,9 @@ func Open(dir, name string) (*Dir, error) {
 	if err := f.load(name); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
+	if err := EndInit(f.Path); err != nil { // its command may have been killed; one that still waits repeats the order
+		return nil, errors.Join(err, f.Close())
+	}
 	if err := f.loadRuns(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}

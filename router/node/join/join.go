@@ -83,7 +83,7 @@ func (jn *Joiner) Enter(ctx context.Context) error {
 	case id.Member:
 		return jn.greet(ctx)
 	case len(jn.Self.Config.Join) > 0:
-		return errors.Join(jn.join(ctx), datadir.EndInit(jn.Dir.Path))
+		return jn.join(ctx)
 	case jn.Self.Config.Bootstrap || id.First:
 		return jn.bootstrap()
 	}

@@ -31,9 +31,17 @@ func tokenRoutes(tokens Tokens) []router.Route {
 			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.NoSession, Serve: timed(h.create)},
 			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.NoSession, Serve: timed(h.require)},
 		}},
-		{Name: "token", Path: "/v1/tokens/{id}", Methods: []router.Method{{Verb: router.DELETE, Needs: router.MayAdminister, Serve: timed(h.revoke)}}},
+		{Name: "token", Path: "/v1/tokens/{id}", Valid: mayBeTokenID, Methods: []router.Method{
+			{Verb: router.DELETE, Needs: router.MayAdminister, Serve: timed(h.revoke)},
+		}},
 	}
 }
+
+// maxTokenIDBytes is the length of a join token's id.
+const maxTokenIDBytes = 8
+
+// mayBeTokenID keeps a join token that was sent in place of its id out of the audit log.
+func mayBeTokenID(text string) bool { return len(text) <= maxTokenIDBytes }
 
 func (h tokenHandlers) list(rq *router.Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, h.tokens.Tokens())

@@ -25,7 +25,7 @@ const initPoll = 50 * time.Millisecond
 func ClusterInit(a *cli.App) *cobra.Command {
 	var data, name string
 	c := command.Remote(a, &cobra.Command{
-		Use:   "init --data DIR",
+		Use:   "init --data FOLDER",
 		Short: "Create a cluster from waiting nodes, and print its first admin token",
 		Long: `Create a new, empty cluster with authentication, and print its first admin token.
 
@@ -59,7 +59,7 @@ No setting remembers this step, so nodes that lose their data never start an emp
 		}
 		return nil
 	})
-	c.Flags().StringVar(&data, "data", "", "the data folder `DIR` of a waiting node (LOCKSTEP_DATA)")
+	c.Flags().StringVar(&data, "data", "", "the data `FOLDER` of a waiting node (LOCKSTEP_DATA)")
 	c.Flags().StringVar(&name, "name", "admin", "name of the admin")
 	return a.Secret(c, outfile.Create)
 }
@@ -70,18 +70,21 @@ func adminRemedy(dir string) string {
 
 // createCluster orders the node with this folder to create a cluster, and waits until it has.
 func createCluster(ctx context.Context, dir string) (err error) {
-	id, err := awaitIdentity(ctx, dir, func(datadir.Identity) bool { return true })
+	id, err := awaitIdentity(ctx, dir, func(datadir.Identity) (bool, error) { return true, nil })
 	if err != nil {
 		return fmt.Errorf("no node has started with the folder %s: %w", dir, err)
 	}
 	if id.Member {
 		return fmt.Errorf("node %s belongs to a cluster already; %s", id.Name, adminRemedy(dir))
 	}
-	if err := datadir.OrderInit(dir); err != nil {
+	defer func() { err = errors.Join(err, datadir.EndInit(dir)) }()
+	id, err = awaitIdentity(ctx, dir, func(id datadir.Identity) (bool, error) {
+		return id.Member, datadir.OrderInit(dir) // again and again, because each start of the node removes the order
+	})
+	if errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("%w: run this as the node's user", err)
 	}
-	defer func() { err = errors.Join(err, datadir.EndInit(dir)) }() // no later start may find the order
-	if id, err = awaitIdentity(ctx, dir, func(id datadir.Identity) bool { return id.Member }); err != nil {
+	if err != nil {
 		return cli.Exit(cli.ExitUnavailable, fmt.Errorf("node %s has created no cluster: it must run, "+
 			"and every node in its --join must answer that it belongs to none; the node's log says which doesn't (%w)", id.Name, err))
 	}
@@ -92,11 +95,15 @@ func createCluster(ctx context.Context, dir string) (err error) {
 }
 
 // awaitIdentity reads a folder's identity until it exists and meets a condition.
-func awaitIdentity(ctx context.Context, dir string, meets func(datadir.Identity) bool) (datadir.Identity, error) {
+func awaitIdentity(ctx context.Context, dir string, meets func(datadir.Identity) (bool, error)) (datadir.Identity, error) {
 	for {
 		id, err := datadir.IdentityOf(dir)
+		met := false
+		if err == nil {
+			met, err = meets(id)
+		}
 		switch {
-		case err == nil && meets(id):
+		case met:
 			return id, nil
 		case err != nil && !errors.Is(err, os.ErrNotExist):
 			return id, err

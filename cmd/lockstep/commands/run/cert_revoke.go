@@ -23,7 +23,9 @@ type revocation struct {
 	Nodes   []api.NodeRevocation `json:"nodes,omitempty"`
 
 	list         []byte
-	revokedNodes []string // whose certificates this command has revoked
+	// excused are the nodes that this command shuts out. There are none if it revokes anything else,
+	// because such a node may still serve clients.
+	excused []string
 }
 
 func certRevoke(a *cli.App) *cobra.Command {
@@ -89,8 +91,11 @@ func extendList(m *certFlags, names, texts []string) (*revocation, error) {
 		}
 		numbers = append(numbers, n)
 		if facts.Is == "node" {
-			r.revokedNodes = append(r.revokedNodes, facts.Name)
+			r.excused = append(r.excused, facts.Name)
 		}
+	}
+	if len(r.excused) < len(numbers) {
+		r.excused = nil
 	}
 	before, err := cert.ReadList(r.File)
 	if err != nil {
@@ -142,7 +147,7 @@ func (r *revocation) send(cmd *cobra.Command, conn *cli.Connection) error {
 	r.Nodes = answer.Nodes
 	var silent []string
 	for _, n := range r.Nodes {
-		if !n.Confirmed && !slices.Contains(r.revokedNodes, n.Node) {
+		if !n.Confirmed && !slices.Contains(r.excused, n.Node) {
 			silent = append(silent, fmt.Sprintf("%s has not confirmed the list (%s)", n.Node, n.Reason))
 		}
 	}
@@ -153,13 +158,18 @@ func (r *revocation) send(cmd *cobra.Command, conn *cli.Connection) error {
 }
 
 func (r *revocation) write(w io.Writer) error {
-	var confirmed []string
+	var confirmed, silent []string
 	for _, n := range r.Nodes {
 		if n.Confirmed {
 			confirmed = append(confirmed, n.Node)
+		} else {
+			silent = append(silent, n.Node)
 		}
 	}
 	state := "confirmed by " + strings.Join(confirmed, ", ")
+	if silent != nil {
+		state += "; not by " + strings.Join(silent, ", ") + ", whose own certificate it is"
+	}
 	if confirmed == nil {
 		state = "they work until you copy this file beside the nodes' ca.crt"
 	}
