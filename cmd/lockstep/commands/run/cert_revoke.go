@@ -22,7 +22,7 @@ type revocation struct {
 	Revoked int                  `json:"revoked"` // certificates on the list
 	Nodes   []api.NodeRevocation `json:"nodes,omitempty"`
 
-	list         []byte
+	list []byte
 	// excused are the nodes that this command shuts out. There are none if it revokes anything else,
 	// because such a node may still serve clients.
 	excused []string
