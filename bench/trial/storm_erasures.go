@@ -46,6 +46,8 @@ procedures:
 type erasureTrial struct {
 	cluster *cluster.Cluster
 	group   string
+	// keepsUsedIDs is false if the nodes' version frees an id with its outcome.
+	keepsUsedIDs bool
 
 	secrets []string // the last one exists
 	kept    int      // rows, which are written while the nodes rewrite their copies
@@ -63,6 +65,14 @@ func newErasureTrial(ctx context.Context, c *cluster.Cluster) (*erasureTrial, er
 		return nil, err
 	}
 	if err := c.KeepIDs(ctx, t.group, cluster.ShortestRetention); err != nil {
+		return nil, err
+	}
+	var err error
+	t.keepsUsedIDs, err = c.HasFormat(ctx, usedIDsFormat)
+	if err == nil && t.keepsUsedIDs {
+		_, err = t.sendChosenID(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return t, t.replaceSecret(ctx, c.Client())
@@ -175,5 +185,6 @@ func (t *erasureTrial) check(ctx context.Context, progress func(string)) (check.
 		return nil, err
 	}
 	copies[0].Name = "erased_" + copies[0].Name
-	return check.Results{ended, gone, kept.Result("erasures_keep_rows", "%d rows", t.kept), copies[0]}, nil
+	retried, err := t.checkLateRetry(ctx)
+	return append(check.Results{ended, gone, kept.Result("erasures_keep_rows", "%d rows", t.kept), copies[0]}, retried...), err
 }

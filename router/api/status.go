@@ -56,6 +56,8 @@ type FormatStatus struct {
 	Version uint32 `json:"version"`
 	// Newest is the latest format that all nodes are known to support.
 	Newest uint32 `json:"newest"`
+	// OfNode is the latest format of the node that answers, if that is later than Newest. Nodes before version 0.2.0 leave it out.
+	OfNode uint32 `json:"of_node,omitempty"`
 	// Pending lists the groups that still write an older format.
 	Pending []string `json:"pending,omitempty"`
 	// Language is the language version of new groups. OldLanguages lists the groups with an earlier one.

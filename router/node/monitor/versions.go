@@ -61,6 +61,9 @@ func (mon *Monitor) Format() api.FormatStatus {
 		}
 	}
 	s.Newest = max(s.Newest, s.Version)
+	if own := mon.Self.Config.Overrides.NewestFormat; own > s.Newest {
+		s.OfNode = own
+	}
 	s.Language = engine.LanguageOf(s.Version)
 	for _, g := range cat.Groups {
 		if at := mon.languageOf(cat, g.Name); at != 0 && at < s.Language {

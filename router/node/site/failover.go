@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
@@ -181,6 +182,9 @@ func (k *Keeper) Failover(ctx context.Context, site string, given api.FailoverOr
 			if err := given.CheckRevival(k.Catalog.Current().HasTokens()); err != nil {
 				return api.SiteStatus{}, err
 			}
+			if err := k.checkSequences(f, given); err != nil {
+				return api.SiteStatus{}, err
+			}
 			o := &order{By: given.By, Time: time.Now().UTC(), Resume: given.Resume, KeepSequences: given.KeepSequences}
 			if err := k.order(ctx, f, o); err != nil {
 				return api.SiteStatus{}, err
@@ -194,6 +198,17 @@ func (k *Keeper) Failover(ctx context.Context, site string, given api.FailoverOr
 		}
 	}
 	return k.await(ctx, func(s *api.SiteStatus) bool { return s.Failovers >= f.Era })
+}
+
+// checkSequences refuses a failover to a node of an earlier release, which moves no sequence, unless the operator wants that.
+func (k *Keeper) checkSequences(f datadir.Failover, given api.FailoverOrder) error {
+	for _, id := range f.Nodes {
+		r, isKnown := k.Monitor.ReportOf(id)
+		if isKnown && r.Format < engine.FormatSafety && !given.KeepSequences {
+			return invalid("node %s runs an earlier version, so sequences would issue lost numbers again: upgrade it, or give --keep-sequences", r.Name)
+		}
+	}
+	return nil
 }
 
 // order collects the promises for a failover, and then decides it by storing it here.

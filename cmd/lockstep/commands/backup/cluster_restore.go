@@ -247,6 +247,9 @@ func (r *restoreRun) fill(now api.ClusterRestore) error {
 	}
 	err := r.plan.each(r.cmd.Context(), r.app, "restoring", r.missing(now), func(g groupPlan, recording io.Reader) error {
 		o := client.RestoreOptions{Copies: g.Copies, By: cli.WhoAmI(), Wait: r.conn.Timeout, WithSettings: true, OfCluster: true, KeepSequences: r.keepSequences}
+		if err := fitSequencesToNode(r.cmd.Context(), r.cl, &o); err != nil {
+			return err
+		}
 		_, err := r.cl.Restore(r.cmd.Context(), g.Name, o, recording)
 		return err
 	})

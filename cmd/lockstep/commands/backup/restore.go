@@ -279,8 +279,12 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 		return err
 	}
 	defer release()
+	o := f.RestoreOptions
+	if err := fitSequencesToNode(ctx, cl, &o); err != nil {
+		return err
+	}
 	done := a.Progress(progress)
-	doc, err := cl.Restore(ctx, group, f.RestoreOptions, body)
+	doc, err := cl.Restore(ctx, group, o, body)
 	done()
 	if err != nil {
 		if ctx.Err() != nil {
