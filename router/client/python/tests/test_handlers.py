@@ -112,17 +112,17 @@ class Handlers(Blocking, unittest.TestCase):
         self.assertEqual(([action for action, _ in self.settled], self.errors), (["ack"] * 3, []))
         self.assertEqual(self.group.certify(lambda _: 5).value, 5)
 
-    def test_an_iterator_that_may_hide_work_is_logged(self):
-        for check, handle in [
-            (self.assertLogs, lambda x: filter(print, [x.value])),
-            (self.assertLogs, lambda x: [enumerate(generator(x))]),
-            (self.assertLogs, lambda x: itertools.starmap(print, [[x]])),
-            (self.assertNoLogs, lambda _: io.StringIO()),
+    def test_an_iterator_that_may_hide_work_is_not_acknowledged(self):
+        for handle in [
+            lambda x: filter(print, [x.value]),
+            lambda x: [enumerate(generator(x))],
+            lambda x: itertools.starmap(print, [[x]]),
         ]:
-            self.stop.clear()
-            with self.subTest(handle), check("lockstep", "WARNING"):
-                self.consumer.work(self.function(handle), stop=self.stop)
-        self.assertEqual([action for action, _ in self.settled], ["ack"] * 4)
+            with self.subTest(handle):
+                self.assertIn("never ran", self.retried(handle)["reason"])
+        self.stop.clear()
+        self.consumer.work(self.function(lambda _: io.StringIO()), stop=self.stop)
+        self.assertEqual(self.settled[-1][0], "ack")
 
     def test_work_that_never_ran_is_not_certified(self):
         for lazy in LAZY:
@@ -138,6 +138,8 @@ class Handlers(Blocking, unittest.TestCase):
             lambda x: (x.delete("a", n) for n in [2]),
             lambda x: map(x.delete, ["a"], [2]),
             lambda x: map(lambda n: x.delete("a", n), [2]),  # noqa: C417
+            lambda x: enumerate(x.delete("a", n) for n in [2]),
+            lambda x: [filter(lambda n: x.delete("a", n), [2])],
             lambda x: (n for n in generator({"attempt": x})),
             lambda x: (x.delete("a", n) for n in [[[n]] for n in range(12_000)]),
         ]:
@@ -150,23 +152,10 @@ class Handlers(Blocking, unittest.TestCase):
                 self.failure(TypeError, self.group.certify, self.function(half))
         self.assertEqual(self.settled, [])
 
-    def test_another_iterator_that_has_the_attempt_is_logged(self):
-        for check, lazy in [
-            (self.assertLogs, lambda x: enumerate(x.delete("a", n) for n in [2])),
-            (self.assertLogs, lambda x: [filter(lambda n: x.delete("a", n), [2])]),
-            (self.assertNoLogs, lambda _: enumerate([2])),
-        ]:
-
-            def half(attempt, lazy=lazy):
-                attempt.delete("a", 1)
-                return lazy(getattr(attempt, "target", attempt))
-
-            with self.subTest(lazy), check("lockstep", "WARNING"):
-                self.group.certify(self.function(half))
-
     def test_the_value_of_certify_may_be_lazy(self):
         for action in "delete", "row":
-            for value in map(str, [1]), (str(n) for n in [1]), generator(1), async_generator(1):
+            plain = map(str, [1]), (str(n) for n in [1]), enumerate([2])
+            for value in *plain, generator(1), async_generator(1):
 
                 def compute(attempt, action=action, value=value):
                     getattr(attempt, action)("a", 1)
@@ -202,7 +191,7 @@ class Handlers(Blocking, unittest.TestCase):
         self.failure(KeyError, self.client(address, on_retry=fail).group("g").call, "p", {})
 
     def test_a_write_after_certify_is_refused(self):
-        attempt = self.group.certify(self.function(lambda attempt: attempt)).value
+        attempt = self.group.certify(self.function(lambda attempt: {"it": attempt})).value["it"]
         self.assertIn("already sent", str(self.failure(RuntimeError, attempt.delete, "a", 1)))
 
     def test_a_returned_future_is_part_of_the_work(self):

@@ -3,7 +3,7 @@ import type { Columns, Place } from "./columns.js";
 import type { Outcome, Row, Shaped, Step, Transaction } from "./documents.js";
 import { shaped } from "./documents.js";
 import { cancelled, hasCode, LockstepError } from "./errors.js";
-import { complete, refuseGenerator, warnOfLazyValue } from "./handlers.js";
+import { complete, refuseGenerator } from "./handlers.js";
 import { type CallOptions, check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
 import { encode, isRounded, type Scalar } from "./shape.js";
 import { WriteGuard } from "./side-writes.js";
@@ -132,11 +132,6 @@ export class Attempt {
     return { steps: [...this.#expects, ...this.#steps], params, types, return: this.#result };
   }
 
-  /** Reports whether anything was read or written. */
-  static isUsed(attempt: Attempt): boolean {
-    return attempt.#expects.length + attempt.#steps.length > 0;
-  }
-
   /** Ends the attempt. A read that hasn't finished shows that writes may be missing. */
   static seal(attempt: Attempt): void {
     if (attempt.#reading > 0)
@@ -214,13 +209,7 @@ export async function certify<T>(
   for (let attempts = 1; ; attempts++) {
     const attempt = new Attempt((table, key) => target.group.row(table, key, { ...read, ...rest() }), target.columns);
     const guard = new WriteGuard();
-    const value = await guard.run(() =>
-      complete(
-        compute(attempt),
-        () => Attempt.isUsed(attempt),
-        () => warnOfLazyValue(compute, "certify doesn't run a returned iterator, so writes in it are not sent"),
-      ),
-    );
+    const value = await guard.run(() => complete(compute(attempt)));
     if (guard.refusal) throw guard.refusal;
     Attempt.seal(attempt);
     try {

@@ -15,35 +15,22 @@ export function refuseGenerator(handler: unknown, name = "the handler"): void {
 }
 
 /**
- * Waits for a function's result, also for an array of promises, and throws if that is work that nothing would run.
- * hasRun tells whether the function has visibly done its work, so that a generator is only its value.
- * onLazy is told if such a value is accepted.
+ * Waits for a function's result, also for an array of promises, and throws if that may be work that nothing would run.
+ * Only running an iterator would show whether it has work. But it may be endless, or be meant for later.
  */
-export async function complete<T>(returned: T, hasRun = () => false, onLazy?: () => void): Promise<Awaited<T>> {
+export async function complete<T>(returned: T): Promise<Awaited<T>> {
   const result = await returned;
   const parts = Array.isArray(result) ? await Promise.all(result) : [result];
-  if (parts.some((part) => kindOf(part).endsWith("Generator]")) && !hasRun())
-    throw new TypeError("the function returned a generator, which never ran: loop over it");
-  if (onLazy && parts.some((part) => /(Generator|Iterator Helper)]$/.test(kindOf(part)))) onLazy();
+  if (parts.some((part) => /(Generator|Iterator Helper)]$/.test(kindOf(part)))) {
+    const advice = "loop over it before the function returns, or put it into an object if it is only a value";
+    throw new TypeError(`the function returned a generator or an iterator's map or filter, which never ran: ${advice}`);
+  }
   return result;
-}
-
-/** The source texts of functions, because each call may bring a new closure. */
-const warned = new Set<string>();
-
-/** Only running an iterator would show whether it has work. But it may be endless, or be meant for later. */
-export function warnOfLazyValue(handler: unknown, what: string): void {
-  const source = String(handler);
-  if (warned.has(source)) return;
-  warned.add(source);
-  const advice = "loop over it before the function returns, or put it into an object if it is only a value";
-  warn(what, new TypeError(advice));
 }
 
 /** Calls a handler whose return means that its work is done. */
 export function runHandler<A extends unknown[], T>(handler: (...values: A) => T, ...values: A): Promise<Awaited<T>> {
-  const onLazy = () => warnOfLazyValue(handler, "the handler counts as done, but nothing runs the returned iterator");
-  return complete(handler(...values), undefined, onLazy);
+  return complete(handler(...values));
 }
 
 /** Logs any thrown value. */

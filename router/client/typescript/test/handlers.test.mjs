@@ -170,24 +170,8 @@ test("certify sends nothing for a generator", async (t) => {
   assert.deepEqual(sent, []);
 });
 
-test("the value of certify may be a generator", async (t) => {
-  t.mock.method(console, "warn", () => {});
-  const { group } = await connect(t);
-  function* numbers() {
-    yield 1;
-  }
-  for (const action of ["delete", "row"]) {
-    const { value } = await group.certify(async (tx) => {
-      await tx[action]("a", 1);
-      return numbers();
-    });
-    assert.deepEqual([...value], [1]);
-  }
-});
-
-test("certify warns once of each function whose lazy value may hide writes", async (t) => {
-  const { group } = await connect(t);
-  const warned = t.mock.method(console, "warn", () => {}).mock;
+test("certify and transaction send nothing if their lazy value may hide writes", async (t) => {
+  const { group, sent } = await connect(t);
   function* writes(tx) {
     yield tx.delete("a", 2);
   }
@@ -195,19 +179,22 @@ test("certify warns once of each function whose lazy value may hide writes", asy
     yield assert.fail("a value must stay lazy");
   }
   const helper = [1].values().map(String);
-  for (const [warnings, compute] of [
-    [1, (tx) => tx.delete("a", 1) ?? writes(tx)],
-    [1, (tx) => tx.row("a", 1).then(never)],
-    [1, (tx) => [tx.row("a", 1).then(() => writes(tx))]],
-    [1, (tx) => tx.delete("a", 1) ?? helper],
-    [0, (tx) => [...writes(tx)]],
-    [0, (tx) => tx.delete("a", 1) ?? { rows: never() }],
+  for (const compute of [
+    (tx) => tx.delete("a", 1) ?? writes(tx),
+    (tx) => tx.row("a", 1).then(never),
+    (tx) => [tx.row("a", 1).then(() => writes(tx))],
+    (tx) => tx.delete("a", 1) ?? helper,
   ]) {
-    warned.resetCalls();
-    await group.certify(compute);
-    await group.certify(compute);
-    assert.equal(warned.callCount(), warnings, `${compute}`);
+    await assert.rejects(group.certify(compute), /never ran/, `${compute}`);
   }
+  await assert.rejects(
+    group.transaction(() => helper, { id: "own" }),
+    /never ran/,
+  );
+  assert.deepEqual(sent, []);
+  await group.certify((tx) => [...writes(tx)]);
+  await group.certify((tx) => tx.delete("a", 1) ?? { rows: never() });
+  assert.equal(sent.length, 2);
 });
 
 test("certify sends nothing while a read is under way", async (t) => {
@@ -261,18 +248,15 @@ test("a generator, which never runs, is not acknowledged", async (t) => {
   }
 });
 
-test("work warns once of each handler whose iterator may hide work", async (t) => {
-  const warned = t.mock.method(console, "warn", () => {}).mock;
+test("a handler whose iterator may hide work is not acknowledged", async (t) => {
   const helper = [1].values().map(String);
-  for (const [warnings, handle] of [
-    [1, () => helper],
-    [1, async () => [helper]],
-    [0, () => [1].values()],
+  for (const [wanted, handle] of [
+    ["retry", () => helper],
+    ["retry", async () => [helper]],
+    ["ack", () => [1].values()],
   ]) {
-    warned.resetCalls();
-    await workOnce(t, handle);
     const [{ action }] = await workOnce(t, handle);
-    assert.deepEqual([action, warned.callCount()], ["ack", warnings], `${handle}`);
+    assert.equal(action, wanted, `${handle}`);
   }
 });
 

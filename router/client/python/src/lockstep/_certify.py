@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._answers import Outcome, Read, shaped
 from ._columns import Columns, Place
-from ._core import Core, log
+from ._core import Core
 from ._errors import Aborted, Contended, Problem
 from ._handlers import call, finish, refuse_unrunnable
 from ._retry import LONGEST_PAUSE, jitter
@@ -77,11 +77,11 @@ class Draft:
         """Tell a lazy value from work, which has the attempt or is all that the function made."""
         return bool(self.expects or self.steps) and not _reaches(lazy, self)
 
-    def warn_of_iterators(self, value: object) -> None:
-        """Unlike a generator, a `zip` or the like may have the attempt only in finished data."""
+    def refuse_iterators(self, value: object) -> None:
+        """A `zip` or the like that has the attempt may be work that nothing would run."""
         for part in value if isinstance(value, list | tuple) else [value]:
             if isinstance(part, Iterator) and _reaches(part, self):
-                log.warning("certify sends no writes of the returned %r: make it a list", part)
+                raise TypeError(f"the returned {part!r} may have unsent writes: make it a list")
 
     def check_open(self) -> None:
         if self._sealed:
@@ -276,7 +276,7 @@ async def certify(
         if guard.refusal:
             raise guard.refusal
         attempt._draft.seal()
-        attempt._draft.warn_of_iterators(value)
+        attempt._draft.refuse_iterators(value)
         made += 1
         try:
             # Each attempt gets a new id, because the same id would return the conflict again.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import logging
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
@@ -77,9 +76,7 @@ async def complete(runtime: Runtime, function: Callable[[T], Awaitable[R]], argu
     for part in result if isinstance(result, list | tuple) else [result]:
         # Other iterators, such as a database's cursor, are usually the result of finished work.
         if isinstance(part, filter | enumerate | zip) or type(part).__module__ == "itertools":
-            logging.getLogger("lockstep").warning(
-                "the handler counts as done, but nothing runs the returned %r: loop over it", part
-            )
+            raise TypeError(f"the function returned {part!r}, which never ran: make it a list")
     return result
 
 
