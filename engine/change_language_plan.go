@@ -1,8 +1,8 @@
 package engine
 
 import (
-	"bytes"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"lockstep/engine/lang"
@@ -35,18 +35,20 @@ func planSafetySwitch(r *Rehearsal, from uint32) {
 	}
 }
 
+var drawsItself = regexp.MustCompile(`\b(uuid|random)\s*\(`)
+
 // repeatersOf lists the procedures that may learn a row's random default by repeating its expression.
 func repeatersOf(c *program.Compiled, t *schema.Table, col *schema.Column) (list []schema.Dependant) {
 	procedures := c.Doc.Cursor(nil).Field("procedures")
 	for _, p := range c.Procs {
 		writes := slices.ContainsFunc(p.Uses(), func(u program.Use) bool { return u.Table == t.Name && u.Writes })
-		if !writes || !bytes.Contains(procedures.Field(p.Name).Node.AppendCanonical(nil), []byte(col.Default.Source())) {
+		if !writes || !drawsItself.Match(procedures.Field(p.Name).Node.AppendCanonical(nil)) {
 			continue
 		}
 		place := "procedures." + p.Name
 		list = append(list, schema.Dependant{Kind: schema.OnCallers, Name: place, Detail: fmt.Sprintf(
-			"%s: its %s no longer equals the default of %s.%s; if it needs that value, bind the new row with as",
-			place, col.Default.Source(), t.Name, col.Name)})
+			"%s: its own random values no longer equal the default of %s.%s; if it needs that value, bind the new row with as",
+			place, t.Name, col.Name)})
 	}
 	return list
 }

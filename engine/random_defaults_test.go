@@ -74,5 +74,5 @@ func TestTheSwitchNamesAProcedureThatRepeatsADefault(t *testing.T) {
 	l := newLab(t, engine.FormatTenants, guardedUsers+"\n"+join)
 	r := l.view().RehearseLanguage(orFail(l.machine.Compiled().Env().At(lang.SafetyVersion)), nil)
 	l.wantIn(fmt.Sprint(r.Plan.Changes), "each new row gets its own value of users.token")
-	l.wantIn(fmt.Sprint(r.Dependants), "procedures.join: its tx.uuid(0) no longer equals the default of users.token")
+	l.wantIn(fmt.Sprint(r.Dependants), "procedures.join: its own random values no longer equal the default of users.token")
 }

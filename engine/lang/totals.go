@@ -31,50 +31,99 @@ type ComparedSize struct {
 	Least int64
 }
 
-// Of returns what an expression needs.
-func (t *Totals) Of(src string) (needs Needs) {
+// Of returns what an expression needs. sizes has the variables that are just the size of a list, with its name.
+func (t *Totals) Of(src string, sizes map[string]string) Needs {
+	s := needsWalk{Totals: t, sizes: sizes, explained: map[int64]bool{}}
+	if parsed, p := t.Env.parse(src); p == nil {
+		ast.PreOrderVisit(parsed.Expr(), ast.NewExprVisitor(s.visit))
+	}
+	return s.Needs
+}
+
+// SizeOf returns the name of a list if an expression is just its size, or else "".
+func (t *Totals) SizeOf(src string, sizes map[string]string) string {
 	parsed, p := t.Env.parse(src)
 	if p != nil {
-		return needs
+		return ""
 	}
-	isCompared := map[int64]bool{} // by the id of a call of size
-	ast.PreOrderVisit(parsed.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
-		name, args := callOf(e)
-		switch d := t.Env.defined[name]; {
-		case e.Kind() == ast.ComprehensionKind && macroOf(e.AsComprehension()).macro != macroMap:
-			needs.Summed = append(needs.Summed, t.lists(e.AsComprehension().IterRange())...)
-		case d != nil && len(d.Params) == len(args):
-			for i, param := range d.Params {
-				within := t.within(d)
-				if (&Outline{Reads: within.Summed}).Names(param.Name) {
-					needs.Summed = append(needs.Summed, t.lists(args[i])...)
-				}
-				if (&Outline{Reads: within.Counted}).Names(param.Name) {
-					needs.Counted = append(needs.Counted, t.lists(args[i])...)
-				}
-			}
-		case name == "size" && !isCompared[e.ID()]:
-			needs.Counted = append(needs.Counted, t.lists(args...)...)
-		case name == operators.In:
-			needs.Summed = append(needs.Summed, t.lists(args[1])...)
-		case slices.Contains([]string{"sum", "avg", "min", "max", "least", "greatest"}, strings.TrimPrefix(name, ".")):
-			needs.Summed = append(needs.Summed, t.lists(args...)...)
-		case slices.Contains(sizeComparisons, name):
-			for side, operand := range args {
-				function, of := callOf(operand)
-				if function != "size" || len(of) != 1 {
-					continue
-				}
-				isCompared[operand.ID()] = true
-				if of[0].Kind() == ast.IdentKind {
-					needs.Compared = append(needs.Compared, ComparedSize{of[0].AsIdent(), leastLimit(name, side, args[1-side])})
-				} else {
-					needs.Summed = append(needs.Summed, t.lists(of...)...) // the size of a filtered list is a search
-				}
-			}
+	return (&needsWalk{Totals: t, sizes: sizes}).namedSize(parsed.Expr())
+}
+
+// needsWalk visits an expression from its top.
+type needsWalk struct {
+	*Totals
+	Needs
+	sizes     map[string]string
+	explained map[int64]bool // the sizes that are no count, because of the operation above them
+}
+
+func (s *needsWalk) visit(e ast.Expr) {
+	name, args := callOf(e)
+	switch d := s.Env.defined[name]; {
+	case s.explained[e.ID()]:
+	case s.namedSize(e) != "":
+		s.Counted = append(s.Counted, s.namedSize(e))
+	case e.Kind() == ast.ComprehensionKind && macroOf(e.AsComprehension()).macro != macroMap:
+		s.Summed = append(s.Summed, s.lists(e.AsComprehension().IterRange())...)
+	case d != nil && len(d.Params) == len(args):
+		s.call(d, args)
+	case name == "size":
+		s.Counted = append(s.Counted, s.lists(args...)...)
+	case name == operators.In:
+		s.Summed = append(s.Summed, s.lists(args[1])...)
+	case slices.Contains([]string{"sum", "avg", "min", "max", "least", "greatest"}, strings.TrimPrefix(name, ".")):
+		s.Summed = append(s.Summed, s.lists(args...)...)
+	case name == operators.Index && args[0].Kind() == ast.IdentKind: // as in page[size(page) - 1]
+		ast.PreOrderVisit(args[1], ast.NewExprVisitor(func(part ast.Expr) {
+			s.explained[part.ID()] = s.explained[part.ID()] || s.namedSize(part) == args[0].AsIdent()
+		}))
+	case slices.Contains(sizeComparisons, name):
+		s.compare(name, 0, args)
+		s.compare(name, 1, args)
+	}
+}
+
+// namedSize is SizeOf for a tree.
+func (s *needsWalk) namedSize(e ast.Expr) string {
+	if e.Kind() == ast.IdentKind {
+		return s.sizes[e.AsIdent()]
+	}
+	name, args := callOf(e)
+	if name != "size" || s.Env.defined[name] != nil || len(args) != 1 || args[0].Kind() != ast.IdentKind {
+		return ""
+	}
+	return args[0].AsIdent()
+}
+
+// call notes what a function of the schema needs of its arguments.
+func (s *needsWalk) call(d *defined, args []ast.Expr) {
+	within := s.within(d)
+	for i, param := range d.Params {
+		if (&Outline{Reads: within.Summed}).Names(param.Name) {
+			s.Summed = append(s.Summed, s.lists(args[i])...)
 		}
-	}))
-	return needs
+		if (&Outline{Reads: within.Counted}).Names(param.Name) {
+			s.Counted = append(s.Counted, s.lists(args[i])...)
+		}
+	}
+}
+
+// compare notes one side of a comparison. Comparing a computed list, such as a filtered one, is a search.
+func (s *needsWalk) compare(operator string, side int, sides []ast.Expr) {
+	operand, other := sides[side], sides[1-side]
+	function, of := callOf(operand)
+	switch {
+	case s.namedSize(operand) != "":
+		s.explained[operand.ID()] = true
+		s.Compared = append(s.Compared, ComparedSize{s.namedSize(operand), leastLimit(operator, side, other)})
+	case function == "size":
+		s.Summed = append(s.Summed, s.lists(of...)...)
+	case other.Kind() != ast.ListKind:
+	case operand.Kind() == ast.IdentKind:
+		s.Compared = append(s.Compared, ComparedSize{operand.AsIdent(), int64(other.AsList().Size()) + 1})
+	default:
+		s.Summed = append(s.Summed, s.lists(operand)...)
+	}
 }
 
 var sizeComparisons = []string{operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals}
@@ -130,7 +179,12 @@ func (t *Totals) within(d *defined) Needs {
 		t.functions = map[*defined]Needs{}
 	}
 	if _, done := t.functions[d]; !done {
-		needs := t.Of(d.Source)
+		needs := t.Of(d.Source, nil)
+		for _, size := range needs.Compared { // it can't know its caller's limit
+			if size.Least > 1 {
+				needs.Summed = append(needs.Summed, size.List)
+			}
+		}
 		needs.Summed = slices.Compact(slices.Sorted(slices.Values(needs.Summed)))
 		needs.Counted = slices.Compact(slices.Sorted(slices.Values(needs.Counted)))
 		t.functions[d] = needs

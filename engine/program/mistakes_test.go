@@ -32,6 +32,7 @@ func TestOnlyTheMistakesThatAChangeAddsAreNew(t *testing.T) {
 		"a total would begin to abort":   {table + " a" + total, table + " a" + total, before, safe, 1, 0},
 		"a new total aborts if it's cut": {table, table + " a" + total, safe, safe, 0, 0},
 		"all rows would share a token":   {table, withToken, before, before, 1, 0},
+		"existing rows have no tx.id":    {table, strings.Replace(withToken, "uuid(0)", "id", 1), safe, safe, 1, 0},
 		"each row gets its own token":    {table, withToken, before, safe, 0, 0},
 	} {
 		build := func(old *program.Compiled, src string, language uint32) *program.Compiled {

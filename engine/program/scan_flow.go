@@ -37,6 +37,7 @@ type flow struct {
 	whole    map[*tree.Node]bool   // the scans of which a total needs every row, also in called procedures
 	lists    map[*tree.Node]string // by scan: the name of the list that has an element for each of its rows
 	counts   map[string]origins    // by variable: the lists whose sizes it is computed from
+	sizes    map[string]string     // by variable: the list whose size it is
 	returned origins               // the lists whose sizes are in the result
 	handled  origins               // the lists that a loop goes through, or that are passed on
 }
@@ -51,7 +52,7 @@ func (s *scanReview) of(p *Program) *flow {
 func (s *scanReview) follow(program tree.Cursor, params []Param) *flow {
 	f := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}, result: origins{}, spreads: map[string]spread{}}
 	f.whole, f.lists, f.counts = map[*tree.Node]bool{}, map[*tree.Node]string{}, map[string]origins{}
-	f.returned, f.handled = origins{}, origins{}
+	f.returned, f.handled, f.sizes = origins{}, origins{}, map[string]string{}
 	for _, param := range params {
 		if param.Type.Kind >= lang.KJSON { // a scalar can't hold rows
 			f.names["params."+param.Name] = origins{param.Name: {}}
@@ -132,6 +133,9 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 			f.drives(over, body.Path.String())
 		}
 		if f.totals != nil {
+			if !writes {
+				f.searchTotals(body, over)
+			}
 			maps.Copy(f.handled, over)
 			f.counts[written(body.Field("into"))] = f.totalsAt(body.Field("collect"))
 			maps.Copy(over, f.from(body.Field("collect")))

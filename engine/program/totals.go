@@ -87,16 +87,20 @@ func (f *flow) stepTotals(kind string, body tree.Cursor) {
 			continue
 		}
 		counted := f.totalsAt(e.Value)
-		switch kind {
-		case "let":
-			f.counts[e.Key] = counted
-		case "var", "assign":
+		switch {
+		case kind == "let":
+			f.counts[e.Key], f.sizes[e.Key] = counted, f.totals.SizeOf(written(e.Value), f.sizes)
+			if f.sizes[e.Key] != "" {
+				delete(f.counts, e.Key) // each use decides
+			}
+		case kind == "var" || kind == "assign":
 			name := written(body.Field("name"))
 			maps.Copy(counted, f.counts[name])
 			f.counts[name] = counted
-		case "return":
+		case kind == "return":
 			maps.Copy(f.returned, counted)
-		case "insert", "update", "upsert", "emit", "later", "call":
+		case kind == "require" && e.Key == "message":
+		default:
 			f.drives(counted, "the total in "+e.Value.Path.String())
 		}
 	}
@@ -158,7 +162,7 @@ func (f *flow) totalsAt(at tree.Cursor) (counted origins) {
 		return counted
 	}
 	if at.Node.Kind == tree.String {
-		needs, place := f.totals.Of(at.Node.Text), "the total in "+at.Path.String()
+		needs, place := f.totals.Of(at.Node.Text, f.sizes), "the total in "+at.Path.String()
 		f.drives(f.originsOf(needs.Summed), place)
 		for _, size := range needs.Compared {
 			f.drives(f.limitedBelow(size), place)
@@ -179,13 +183,15 @@ func (f *flow) totalsAt(at tree.Cursor) (counted origins) {
 }
 
 // limitedBelow returns the scans whose limit is too low for a comparison of their size. A computed limit
-// is taken to fit, as in size(page) > params.n after limit params.n + 1.
+// is taken to fit, as in size(page) > params.n after limit params.n + 1. A list that is computed from the rows may
+// be a filtered one, for which no limit is enough, unless it asks only about the first row.
 func (f *flow) limitedBelow(size lang.ComparedSize) origins {
 	low := origins{}
 	for _, name := range sortedNames(f.names[size.List]) {
 		scan := f.names[size.List][name]
 		limit, err := strconv.ParseInt(written(scan.Field("limit")), 10, 64)
-		if err == nil && limit < size.Least {
+		isSearch := scan.Here() && f.lists[scan.Node] != size.List && limit != 1
+		if isSearch || err == nil && limit < size.Least {
 			low[name] = scan
 		}
 	}

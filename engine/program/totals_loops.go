@@ -27,6 +27,20 @@ func (f *flow) loopTotals(loop tree.Cursor) {
 	}
 }
 
+// searchTotals notes the scans of a loop that writes and collects nothing, but tests its rows. That is a search,
+// like exists. A limit of 1 only asks about the first row.
+func (f *flow) searchTotals(loop tree.Cursor, over origins) {
+	isTest := func(step tree.Entry) bool { return step.Key == "require" || step.Key == "if" }
+	if loop.Field("collect").Here() || !slices.ContainsFunc(nestedSteps(loop.Field("do")), isTest) {
+		return
+	}
+	for _, name := range sortedNames(over) {
+		if written(over[name].Field("limit")) != "1" {
+			f.drives(origins{name: over[name]}, "the search in "+loop.Path.String())
+		}
+	}
+}
+
 // spread is a loop that adds to several rows.
 type spread struct {
 	place   string

@@ -106,9 +106,6 @@ func (p *Plan) table(old *Schema, before, t *Table) {
 		} else {
 			p.Adds = append(p.Adds, at+".columns."+col.Name)
 			p.replacement(before, t, col)
-			if col.Default.Draws() && !col.Random && col.from.text == "" {
-				p.Warn(at+".columns."+col.Name, "all existing rows get one value, because tx.id is empty for them")
-			}
 		}
 	}
 	for i := range before.Columns {

@@ -56,7 +56,7 @@ func (c *Change) Draws() bool {
 }
 
 // SharedRandomDefaults finds the new columns whose existing rows would all get one predictable value, because
-// the schema has an earlier language. It is for documents on their way to a log.
+// the schema has an earlier language, or the default is tx.id. It is for documents on their way to a log.
 func SharedRandomDefaults(old, next *Schema) []Problem {
 	var ps tree.Problems
 	tables := next.Doc.Cursor(&ps).Field("tables")
@@ -69,10 +69,13 @@ func SharedRandomDefaults(old, next *Schema) []Problem {
 			col := &t.Columns[i]
 			at := tables.Field(t.Name).Field("columns").Field(col.Name).Field("default")
 			_, existed := before.Predecessor(col)
-			isShared := !col.Random && col.Default.Draws() && isRandomDefault(at.Node, lang.SafetyVersion)
-			if isShared && !existed && col.from.text == "" {
+			switch {
+			case existed || col.from.text != "" || col.Random || !col.Default.Draws():
+			case isRandomDefault(at.Node, lang.SafetyVersion):
 				at.Fail(tree.Invalid, `all existing rows would get one value, which isn't random or secret; `+
 					`switch to language %d first, with "lockstep schema upgrade"`, lang.SafetyVersion)
+			default:
+				at.Fail(tree.Invalid, "all existing rows would get one value, because they have no tx.id; use tx.uuid(0), or give them theirs with from")
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func misspeltTask(cat *catalog.Catalog, p *policy.Policy) string {
 }
 
 // NeededEdits names the stored policies that would be refused as new ones. They are notices, because
-// these work as they did before an upgrade.
+// monitoring that passed before an upgrade must still pass.
 func (pl *Placer) NeededEdits() (troubles []api.Trouble) {
 	set, rows, list := pl.compiledPolicies()
 	if len(rows) == 0 {
@@ -56,7 +56,7 @@ func (pl *Placer) NeededEdits() (troubles []api.Trouble) {
 	cat := pl.Catalog.Current()
 	add := func(what string) {
 		troubles = append(troubles, api.Trouble{
-			Severity: api.Notice, What: what, Affects: "it works as before, but would be refused as a new policy",
+			Severity: api.Notice, What: what, Affects: "it doesn't do what it seems to say, and would be refused as a new policy",
 			Do: "lockstep policy get NAME shows a policy; edit it and run lockstep policy apply FILE",
 		})
 	}
