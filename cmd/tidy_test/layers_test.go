@@ -240,7 +240,7 @@ var importers = map[string][]string{
 	"github.com/klauspost/compress":     {"cmd/lockstep/tabular", "engine/recording", "cmd/lockstep/exporter", "router/compress"},
 	"github.com/minio/minio-go/v7":      {"router/backups"},
 	"github.com/ncruces/go-sqlite3":     {"engine/sql", "cmd/lockstep/sqlitefile"},
-	"github.com/sqlc-dev/meyer":         {"engine/sql"},
+	"github.com/sqlc-dev/meyer":         {"engine/sql", "cmd/lockstep/sqlitefile"},
 	"filippo.io/age":                    {"router/backups"},
 	"go.opentelemetry.io/otel":          {"router", "router/node/traces"},
 	"github.com/spf13/cobra":            {"cmd/..."},

@@ -29,7 +29,7 @@ func TestBytesCanBeTheKey(t *testing.T) {
 func TestDoubtsAboutTheHeaderAreNoted(t *testing.T) {
 	for _, c := range [][2]string{
 		{"id,名前,価格 USD\n1,a,2\n", `"名前" as column2, "価格 USD" as usd. Choose names with flags such as --map "名前=NAME"`},
-		{"id,city\na,Rome\n", "--header no"},
+		{"tags\na|b\na|b\n", "--header no"},
 		{"id,Имя,Price ($),\n1,a,2,b\n", ""},
 	} {
 		var notes []string

@@ -131,7 +131,7 @@ func TestResumingALostImportNamesTheWayOut(t *testing.T) {
 }
 
 func TestResumingAnEarlierReleaseNamesItsReading(t *testing.T) {
-	const flags = "--escapes none --null '' --header yes"
+	const flags = "--escapes none --quotes double --null '' --header yes"
 	g := &group{event: func() error { return nil }}
 	_ = g.run(t, 45, "") // it stops at the first rejected row
 	own := strings.Replace(g.progress[0].Note, `"hash":"`, `"hash":"0","was":"`, 1)

@@ -59,8 +59,11 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 	if err := cmp.Or(r.CheckHeader(), r.checkTitle()); err != nil {
 		return nil, err
 	}
-	if doubt == "" && r.rowRole == mayBeData {
-		doubt = fmt.Sprintf("line %d is taken for the header; if it is a row of data, add --header no", r.headerLine)
+	if r.rowRole == mayBeData && !lookLikeNames(r.names, r.ahead) {
+		if doubt != "" {
+			return nil, fmt.Errorf("%s; if it is the header, add --header %d", doubt, r.headerLine)
+		}
+		return nil, fmt.Errorf("line %d may be the header or a row of data: add --header yes, or --header no", r.headerLine)
 	}
 	columns, err := r.describe(ctx, header)
 	if doubt != "" && len(columns) > 0 {

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 )
 
@@ -95,6 +97,47 @@ func judge(names []string, rows []Record) rowRole {
 		return isHeader
 	}
 	return mayBeData
+}
+
+// usualNames are words that name columns far more often than they are values.
+var usualNames = strings.Fields("id key code name title type kind status email mail phone address street city zip country date description " +
+	"comment note text value category tags url user customer product sku vorname nachname ort bezeichnung nom nombre")
+
+var programmersName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
+
+// lookLikeNames decides about a first row that the types below it prove nothing about. Its cells must
+// include a usual name, or all be written like identifiers while half of the values in a column aren't.
+func lookLikeNames(names []string, rows []Record) bool {
+	rows = rows[:min(len(rows), headerLines)]
+	allIdentifiers, differs := true, false
+	for i, name := range names {
+		switch {
+		case name == "" || placeNames.MatchString(name): // the cell is empty
+		case isUsualName([]byte(name)) && countBelow(rows, i, isUsualName) == 0:
+			return true
+		case programmersName.MatchString(name):
+			values := countBelow(rows, i, func(text []byte) bool { return len(text) > 0 })
+			differs = differs || 2*countBelow(rows, i, programmersName.Match) <= values
+		default:
+			allIdentifiers = false
+		}
+	}
+	return allIdentifiers && differs
+}
+
+func countBelow(rows []Record, column int, matches func(text []byte) bool) (n int) {
+	for _, rec := range rows {
+		if column < len(rec.Cells) && matches(rec.Cells[column].Text) {
+			n++
+		}
+	}
+	return n
+}
+
+// isUsualName also accepts two words, such as "First name".
+func isUsualName(text []byte) bool {
+	words := bytes.FieldsFunc(text, func(c rune) bool { return c == ' ' || c == '_' })
+	return len(words) > 0 && len(words) <= 2 && isOneOf(words[len(words)-1], usualNames...)
 }
 
 // continuesSeries reports whether the year in names[i] has the one before or after it as a neighbour.

@@ -10,7 +10,7 @@ tables:
       id: {type: int, references: a, on_delete: cascade}
       fee: {type: decimal, scale: 2, one_of: [1, 2], default: 1, renamed_from: price}
       n: {type: int, from: "1", again: 1}
-      twice: {type: int, computed: row.id * 2}
+      twice: {type: int, computed: row.id * 2, sql_name: Twice, sql_hidden: true}
       until: {type: timestamp, optional: true}
     indexes: {by_n: {columns: [n], unique: true, renamed_from: by_m}, few: {columns: [twice], where: row.id < 5}}
     checks: [{expr: true, code: bad, message: "'bad'"}]
