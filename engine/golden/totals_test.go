@@ -40,6 +40,8 @@ var usesOfScans = []string{
 	"scan t limit 3 as a; let found = a.filter(r, r.n == 9); require size(found) == 0 else taken",
 	"scan t limit 3 as a; require a.filter(r, r.n == 9) == [] else taken",
 	"each r in table t limit 3: require r.n != 9 else taken",
+	"scan t limit 3 as a; return a.map(r, r.n).sort()[0]",
+	"scan t limit 3 as a; return a.map(r, string(r.n)).join(',')",
 	"scan t limit 3 as a; return a.exists(r, r.n == 7)",
 	"scan t limit 3 as a; return 7 in a.map(r, r.n)",
 	"scan t limit 3 as a; require size(a) < 3 else too_many; return total(a)",

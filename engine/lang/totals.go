@@ -71,8 +71,10 @@ func (s *needsWalk) visit(e ast.Expr) {
 		s.Counted = append(s.Counted, s.lists(args...)...)
 	case name == operators.In:
 		s.Summed = append(s.Summed, s.lists(args[1])...)
-	case slices.Contains([]string{"sum", "avg", "min", "max", "least", "greatest"}, strings.TrimPrefix(name, ".")):
+	case slices.Contains([]string{"sum", "avg", "min", "max", "least", "greatest", "join"}, strings.TrimPrefix(name, ".")):
 		s.Summed = append(s.Summed, s.lists(args...)...)
+	case (name == operators.Index || name == "slice") && len(args) > 0 && isSorted(args[0]): // it picks the least or the greatest
+		s.Summed = append(s.Summed, s.lists(args[0])...)
 	case name == operators.Index && args[0].Kind() == ast.IdentKind: // as in page[size(page) - 1]
 		ast.PreOrderVisit(args[1], ast.NewExprVisitor(func(part ast.Expr) {
 			s.explained[part.ID()] = s.explained[part.ID()] || s.namedSize(part) == args[0].AsIdent()
@@ -81,6 +83,11 @@ func (s *needsWalk) visit(e ast.Expr) {
 		s.compare(name, 0, args)
 		s.compare(name, 1, args)
 	}
+}
+
+func isSorted(list ast.Expr) bool {
+	name, args := callOf(list)
+	return name == "sort" || name == "reverse" && len(args) == 1 && isSorted(args[0])
 }
 
 // namedSize is SizeOf for a tree.

@@ -49,6 +49,26 @@ func TestTheSwitchToSafeDefaultsNeedsTheEditsThatStatusNames(t *testing.T) {
 	})
 }
 
+// A fork is never refused, so it can bring a stored role and a schema together that don't fit.
+func TestTheSwitchNeedsTheEditOfAStoredRole(t *testing.T) {
+	t.Parallel()
+	const (
+		role   = `{role: clerk, group: fork, call: [%s], read: [{table: lines, when: "row.id == 1"}]}`
+		schema = "/v1/groups/fork/schema?language=10"
+	)
+	whole := strings.Replace(billing, " limit 2", "", 1)
+	m, token := guardedNode(t, engine.FormatSafety, whole)
+	admin := m.expecter(token)
+	admin("PUT", "/v1/groups/g/schema?language=9", whole, 200)
+	admin("PUT", "/v1/roles/clerk", fmt.Sprintf(role, "bill"), 201)
+	admin("POST", "/v1/groups/fork/restore?history=true&nodes=n1&from=g", "", 201)
+	m.answerHas(token, "/v1/status", "the role clerk needs an edit in fork: procedures.bill")
+	admin("PUT", schema, whole, 422, "language 10 needs edits", "the role clerk reaches all rows of lines")
+	admin("PUT", "/v1/roles/clerk", fmt.Sprintf(role, `{procedure: bill, when: "true"}`), 200)
+	m.answerLacks(token, "/v1/status", "needs an edit")
+	admin("PUT", schema, whole, 200)
+}
+
 func TestANewColumnGetsValuesThatNoOtherGroupHas(t *testing.T) {
 	t.Parallel()
 	const users = "tables: {users: {key: [id], columns: {id: {type: int}%s}}}"
