@@ -3306,6 +3306,7 @@ components:
         dead_letters: {type: string, description: 'A declared topic'}
         filter: {type: string, description: 'An expression over value and key'}
         push: {$ref: '#/components/schemas/Push'}
+        expect: {type: object, additionalProperties: true, description: 'All settings of the consumer, as GET has shown them. If it has others by now, the request fails with changed'}
     Consumer:
       type: object
       required: [name, topic, mode, lease, paused, waiting, leased, acknowledged, redelivered, dead]
@@ -3563,6 +3564,7 @@ components:
       properties:
         version: {type: integer, format: int64}
         newest: {type: integer, format: int64, description: 'The latest format that all nodes support'}
+        of_node: {type: integer, format: int64, description: 'The latest format of the node that answers, if that is later than newest'}
         pending: {type: array, items: {type: string}, description: 'Groups that still write an earlier one'}
         language: {type: integer, format: int64, description: The language version of new groups}
         old_languages:

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -161,6 +162,18 @@ func (l *log) configure(name string, cfg Config, from From, start bool) (Configu
 	}
 	c.Config, c.staleFilter, c.staleLetters = cfg, false, false
 	return Configured{}, nil
+}
+
+// expectConfig aborts unless a consumer has the settings in the argument was.
+func (l *log) expectConfig(name string, args arguments) error {
+	var was Config
+	if err := args.decode("was", &was); err != nil {
+		return err
+	}
+	if c := l.consumer(name); c == nil || !bytes.Equal(encode(&was), encode(&c.Config)) {
+		return abort(CodeChanged, "the settings of consumer %s have changed since they were read; read them again", name)
+	}
+	return nil
 }
 
 func (l *log) checkConfig(cfg *Config) error {

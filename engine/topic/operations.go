@@ -22,6 +22,7 @@ const (
 
 	opReceiveUntried = "topic.receive_untried"
 	opAckAndReceive  = "topic.ack_and_receive"
+	opReconfigure    = "topic.reconfigure"
 )
 
 // Operations declares the operations of topics. Their targets are a topic and then a consumer.
@@ -47,6 +48,10 @@ func Operations() program.Operations {
 
 		opReceiveUntried: {Targets: 2, Uses: usesConsumer, Since: 7, Params: []program.Param{lease, most, program.BoolParam("newest")}},
 		opAckAndReceive:  {Targets: 2, Uses: usesConsumer, Since: 7, Params: []program.Param{lease, most, receipts}},
+
+		opReconfigure: {Targets: 3, Uses: usesDeadLetters, Since: 10, Params: []program.Param{
+			program.BytesParam("config"), end, revision, program.BoolParam("start"), program.BytesParam("was"),
+		}},
 	}
 }
 

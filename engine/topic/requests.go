@@ -63,6 +63,14 @@ func PutConsumer(ref Ref, cfg Config, from From) program.Typed {
 	return program.NewOperation(opConfigure, targets, recordValue(&cfg), value.OfBool(from.End), value.OfUint(from.Revision), value.OfBool(from.Start))
 }
 
+// ChangeConsumer is PutConsumer for a consumer that still has the settings was. Otherwise it aborts with CodeChanged.
+// It needs format 10.
+func ChangeConsumer(ref Ref, was, cfg Config, from From) program.Typed {
+	targets := []string{ref.Topic, ref.Consumer, cfg.DeadLetters}
+	return program.NewOperation(opReconfigure, targets,
+		recordValue(&cfg), value.OfBool(from.End), value.OfUint(from.Revision), value.OfBool(from.Start), recordValue(&was))
+}
+
 // DeleteConsumer returns the operation that deletes a consumer.
 func DeleteConsumer(ref Ref) program.Typed { return ref.operation(opRemove) }
 

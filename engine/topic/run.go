@@ -51,7 +51,12 @@ func (tx *txn) run(op *program.Operation, args arguments) (any, error) {
 			return nil, err
 		}
 		return l.append(messages)
-	case opConfigure:
+	case opConfigure, opReconfigure:
+		if op.Name == opReconfigure {
+			if err := l.expectConfig(op.Targets[1], args); err != nil {
+				return nil, err
+			}
+		}
 		var cfg Config
 		if err := args.decode("config", &cfg); err != nil {
 			return nil, err

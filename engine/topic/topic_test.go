@@ -169,6 +169,22 @@ func TestGeneratedIDsDifferBetweenTopics(t *testing.T) {
 	same(t, "equal ids", must(g.read().Read("a", 0, 1))[0].ID == must(g.read().Read("b", 0, 1))[0].ID, false)
 }
 
+func TestAChangeNeedsTheSettingsThatWereRead(t *testing.T) {
+	g := newGroup(t, "jobs: {}, failed: {}")
+	g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: engine.FormatSafety}))
+	change := func(was, cfg topic.Config) string {
+		return g.try(topic.ChangeConsumer(worker, was, cfg, topic.From{})).Code
+	}
+	same(t, "no consumer", change(topic.Config{}, topic.Config{}), topic.CodeChanged)
+	g.consume(topic.Config{Attempts: 3, Push: &topic.Push{URL: "https://crm.example", Headers: map[string]string{"A": "1", "B": "2"}}})
+	read := g.status().Config
+	withLetters, withLease := read, read
+	withLetters.DeadLetters, withLease.LeaseMillis = "failed", 5000
+	same(t, "the first", change(read, withLetters), "")
+	same(t, "the second", change(read, withLease), topic.CodeChanged)
+	same(t, "dead letters", g.status().DeadLetters, "failed")
+}
+
 func TestPutRefusesAnotherPosition(t *testing.T) {
 	g := newGroup(t, "jobs: {}")
 	put := func(from topic.From) string { return g.try(topic.PutConsumer(worker, topic.Config{}, from)).Code }

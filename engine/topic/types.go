@@ -7,6 +7,7 @@ import "lockstep/engine/program"
 const (
 	CodeUnknownTopic    = "unknown_topic"
 	CodeUnknownConsumer = "unknown_consumer"
+	CodeChanged         = "changed"
 	CodeFull            = program.CodeTopicFull
 	CodeLeaseLost       = program.CodeLeaseLost
 	// CodeTrimmed means that retention has deleted messages after the requested position.

@@ -115,6 +115,17 @@ func (c *Consumer) Put(ctx context.Context, cfg ConsumerConfig) (info ConsumerIn
 	return info, err
 }
 
+// Change is Put for a consumer that still has the settings was, as Info has returned them. Otherwise it fails
+// with the code changed. It needs format 10.
+func (c *Consumer) Change(ctx context.Context, was, cfg ConsumerConfig) (info ConsumerInfo, err error) {
+	body := struct {
+		ConsumerConfig
+		Expect ConsumerConfig `json:"expect"`
+	}{cfg, was}
+	info.Raw, err = c.send(ctx, identifiedCall(http.MethodPut, c.topic.path("consumers", c.name), ""), body, &info)
+	return info, err
+}
+
 // Delete removes the consumer. The topic no longer keeps messages for it.
 func (c *Consumer) Delete(ctx context.Context) error {
 	_, err := c.topic.client.topicCall(ctx, identifiedCall(http.MethodDelete, c.topic.path("consumers", c.name), ""), nil)

@@ -26,6 +26,28 @@ type consumerSpec struct {
 	DeadLetters string         `json:"dead_letters"`
 	Filter      string         `json:"filter"`
 	Push        *topic.Push    `json:"push"`
+	// Expect has the settings that the consumer must still have, as its status shows them.
+	Expect *consumerSpec `json:"expect"`
+}
+
+// config parses the settings. at is the spec's JSON pointer.
+func (s *consumerSpec) config(at string) (topic.Config, *api.Problem) {
+	lease, badLease := parseMillis(at+"/lease", s.Lease, 1, topic.MaxLeaseMillis)
+	attempts, badAttempts := parseCount(at+"/attempts", s.Attempts, topic.MaxAttempts)
+	config := topic.Config{Mode: s.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: s.DeadLetters, Filter: s.Filter, Push: s.Push}
+	return config, cmp.Or(badLease, badAttempts)
+}
+
+// operation returns the put, which is conditional if the spec expects settings.
+func (s *consumerSpec) operation(ref topic.Ref, config topic.Config, from topic.From) (program.Typed, *api.Problem) {
+	if s.Expect == nil {
+		return topic.PutConsumer(ref, config, from), nil
+	}
+	was, p := s.Expect.config("/expect")
+	if s.Expect.Expect != nil || len(s.Expect.From) > 0 {
+		p = api.Invalid("/expect", "it takes only settings, and neither from nor expect")
+	}
+	return topic.ChangeConsumer(ref, was, config, from), p
 }
 
 // filterAdviser is a Catalog that finds likely mistakes in valid filters.
@@ -107,12 +129,14 @@ func (t request) putConsumer() *api.Problem {
 		from, badFrom = decodeFrom(spec.From)
 		from.Start = from == topic.From{}
 	}
-	lease, badLease := parseMillis("/lease", spec.Lease, 1, topic.MaxLeaseMillis)
-	attempts, badAttempts := parseCount("/attempts", spec.Attempts, topic.MaxAttempts)
-	if p := cmp.Or(badFrom, badLease, badAttempts, t.checkPush(spec.Push)); p != nil {
+	config, badConfig := spec.config("")
+	if p := cmp.Or(badFrom, badConfig, t.checkPush(spec.Push)); p != nil {
 		return p
 	}
-	config := topic.Config{Mode: spec.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
+	operation, p := spec.operation(t.ref(), config, from)
+	if p != nil {
+		return p
+	}
 	warnings, p := t.reviewFilter(spec.Filter)
 	if p != nil {
 		return p
@@ -126,7 +150,7 @@ func (t request) putConsumer() *api.Problem {
 				p = t.refuseSkipping(adviser, declared, spec.Filter)
 			}
 		}
-		return topic.PutConsumer(t.ref(), config, from), p
+		return operation, p
 	}, &warnings)
 }
 

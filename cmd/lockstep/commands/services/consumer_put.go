@@ -15,6 +15,9 @@ import (
 	"lockstep/router/client"
 )
 
+// putTries limits how often a put begins again, because somebody else has changed the settings that it has read.
+const putTries = 5
+
 // consumerFlags has what consumer put was given.
 type consumerFlags struct {
 	set     *pflag.FlagSet
@@ -26,16 +29,10 @@ type consumerFlags struct {
 func consumerPut(a *cli.App) *cobra.Command {
 	var given consumerFlags
 	c := consumerInfoCommand(a, "put", "Create a consumer or change its settings", func(c *client.Consumer, ctx context.Context) (client.ConsumerInfo, error) {
-		before, err := c.Info(ctx)
-		isNew := client.HasCode(err, "unknown_consumer") || client.HasCode(err, "unknown_topic") // the put explains a missing topic
-		if err != nil && !isNew {
-			return before, err
+		after, err := given.put(ctx, c)
+		for tries := 1; client.HasCode(err, "changed") && tries < putTries; tries++ {
+			after, err = given.put(ctx, c)
 		}
-		config, err := given.appliedTo(&before)
-		if err != nil {
-			return before, err
-		}
-		after, err := c.Put(ctx, config)
 		for _, warning := range after.Warnings {
 			fmt.Fprintln(a.Err, "lockstep: warning:", cli.Plain(warning))
 		}
@@ -51,6 +48,28 @@ It also keeps its position; seek moves it.`
 	c.PreRunE = func(*cobra.Command, []string) error { return given.readHeaders() }
 	given.add(c.Flags())
 	return c
+}
+
+// put reads the consumer's settings, and stores them with the given ones unless they have changed meanwhile.
+func (f *consumerFlags) put(ctx context.Context, c *client.Consumer) (client.ConsumerInfo, error) {
+	before, err := c.Info(ctx)
+	isNew := client.HasCode(err, "unknown_consumer") || client.HasCode(err, "unknown_topic") // the put explains a missing topic
+	if err != nil && !isNew {
+		return before, err
+	}
+	config, err := f.appliedTo(&before)
+	if err != nil {
+		return before, err
+	}
+	if isNew {
+		return c.Put(ctx, config)
+	}
+	after, err := c.Change(ctx, before.ConsumerConfig, config)
+	// A cluster before format 10 refuses the condition. A mistake in the settings is refused once more.
+	if client.HasCode(err, "malformed") || client.HasCode(err, "invalid") {
+		return c.Put(ctx, config)
+	}
+	return after, err
 }
 
 func (f *consumerFlags) add(set *pflag.FlagSet) {
