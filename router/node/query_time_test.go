@@ -24,3 +24,31 @@ procedures:
 	// A named revision keeps its time, even if it is the newest.
 	m.answers(admin, "POST", fmt.Sprint("/v1/groups/g/query?at_revision=", shared.Revision), `{"procedure": "valid"}`, 200, `"result":true`)
 }
+
+func TestLaterPagesHaveTheTimeOfTheFirst(t *testing.T) {
+	t.Parallel()
+	m, admin := guardedNode(t, engine.NewestFormat, `
+tables:
+  jobs: {key: [id], columns: {id: {type: int}, due: {type: timestamp}}}
+procedures:
+  plan: {body: "insert jobs {id: 1, due: tx.now + duration('300ms')}\ninsert jobs {id: 2, due: tx.now + duration('300ms')}"}`)
+	m.answers(admin, "POST", "/v1/groups/g/transactions", `{"procedure": "plan"}`, 200)
+	type page struct {
+		Revision uint64
+		Result   []bool
+		Next     string
+	}
+	read := func(options string) (p page) {
+		const areDue = `{"steps": [{"scan": {"table": "jobs", "as": "all"}}], "return": "all.map(job, job.due < tx.now)"}`
+		decode(t, m.answers(admin, "POST", "/v1/groups/g/query?limit=1"+options, areDue, 200), &p)
+		return p
+	}
+	awaits(t, "the jobs are due", func() bool { return read("").Result[0] })
+	present := read("")
+	pinned := fmt.Sprint("&at_revision=", present.Revision)
+	for _, first := range []page{present, read(pinned)} {
+		if second := read(pinned + "&after=" + first.Next); second.Result[0] != first.Result[0] {
+			t.Errorf("the first page is %+v, and the second %+v", first, second)
+		}
+	}
+}

@@ -32,6 +32,7 @@ type View struct {
 	ownSchema    *program.Compiled // that earlier one, with the columns that hideDropped leaves out
 	narrowed     *narrowedSchema   // nil unless hideDropped has applied one
 	atRevision   bool              // the caller has named the revision, so queries see its time
+	marksPages   bool              // all nodes accept a token with beganInPast
 	formerHolder bool              // the caller's epoch has ended
 	lookups      *lookups          // nil until they are needed
 }
@@ -84,8 +85,9 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 	if refusal := v.guardQuery(p, params); refusal != nil {
 		return api.QueryAnswer{}, refusal, nil
 	}
-	run := engine.QueryOptions{Budget: v.queryBudget, Poll: o.Poll, Limit: o.Limit, After: o.After, Explain: o.Explain}
-	if !v.atRevision {
+	after, isPast := v.pageTime(o.After)
+	run := engine.QueryOptions{Budget: v.queryBudget, Poll: o.Poll, Limit: o.Limit, After: after, Explain: o.Explain}
+	if !isPast {
 		run.NowMillis = v.Now().UnixMilli()
 	}
 	if p.SeesCaller {
@@ -103,6 +105,7 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 	}
 	began := v.calls.Nanos()
 	a, err := v.Run(p, params, run)
+	a.Next = v.markedNext(a.Next, isPast)
 	if v.lookups != nil {
 		err = cmp.Or(v.lookups.Err(), err) // of a call's condition
 	}
