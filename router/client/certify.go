@@ -72,10 +72,12 @@ func (c *Client) Certify(ctx context.Context, group string, o CertifyOptions, co
 	if o.Backoff == nil {
 		o.Backoff = Advised
 	}
+	guard := openWriteGuard(ctx)
+	defer guard.close()
 	done := &Certified{}
 	for {
 		a := &Attempt{ctx: ctx, client: c, group: group, read: o.Read, params: map[string]any{}, types: map[string]string{}}
-		err := guarded(ctx, func() error { return compute(a) })
+		err := guard.run(func() error { return compute(a) })
 		if err == nil {
 			err = a.err
 		}

@@ -36,7 +36,9 @@ type Finished[T any] struct {
 func InTransaction[T any](ctx context.Context, c *Client, group, id string, f func(*Tx) (T, error)) (Finished[T], error) {
 	ctx = c.KeepCaller(ctx)
 	deadline := c.newTries(ctx).deadline
-	fn := &function[T]{call: f, hasOwnID: id != "", inFlight: map[string]T{}}
+	guard := openWriteGuard(ctx)
+	defer guard.close()
+	fn := &function[T]{call: f, guard: guard, hasOwnID: id != "", inFlight: map[string]T{}}
 	for {
 		began, tx := time.Now(), c.Begin(ctx, group, id)
 		id, tx.isManaged = tx.id, true
@@ -79,6 +81,7 @@ func rerunPause(conflicts int, attemptTook time.Duration) time.Duration {
 type function[T any] struct {
 	Finished[T]
 	call     func(*Tx) (T, error)
+	guard    *writeGuard
 	hasOwnID bool
 	mayRerun bool         // the last error is the transaction's, and not one that the function has got elsewhere
 	inFlight map[string]T // the values of attempts whose commits may still arrive, by their names
@@ -87,7 +90,7 @@ type function[T any] struct {
 func (fn *function[T]) attempt(ctx context.Context, tx *Tx) error {
 	fn.Attempts++
 	var value T
-	err := guarded(ctx, func() (err error) {
+	err := fn.guard.run(func() (err error) {
 		value, err = fn.call(tx)
 		return err
 	})

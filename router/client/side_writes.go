@@ -13,46 +13,58 @@ import (
 
 // A function that may run again must write only through its Tx or Attempt. Any other write would happen once for each attempt.
 //
-// Such a function uses its caller's context, so no context can mark its calls. A profiler label does: goroutines inherit it,
-// and the first line of a stack trace shows it. That is the only way in which Go lets us read it.
+// Such a function uses its caller's context, so no context can mark its calls. The first line of a stack trace can: it has
+// the goroutine's number, and the profiler labels that the goroutine has inherited. Go shows them in no other way.
 
 const (
-	guardLabel = "lockstep_attempt"
+	guardLabel = "lockstep_function"
 	// traceHeadBytes has room for many labels of the program beside ours.
 	traceHeadBytes = 4096
 )
 
-var guardInTrace = regexp.MustCompile(`[{ ]` + guardLabel + `: (\d+)`)
+var (
+	goroutineInTrace = regexp.MustCompile(`^goroutine (\d+)`)
+	guardInTrace     = regexp.MustCompile(`[{ ]` + guardLabel + `: (\d+)`)
+)
 
-// guards has those of the functions that are running in this process. Any client can write, so no client owns them.
+// guards has the open ones of this process. Any client can write, so no client owns them.
 var guards struct {
-	byNumber sync.Map     // of *writeGuard
-	running  atomic.Int64 // a stack trace takes microseconds, so writes skip it while this is 0
-	made     atomic.Uint64
+	byLabel     sync.Map     // of *writeGuard
+	byGoroutine sync.Map     // likewise; it holds even if the function sets its own labels
+	open        atomic.Int64 // a stack trace takes microseconds, so writes skip it while this is 0
+	made        atomic.Uint64
 }
 
-// writeGuard refuses the writes that one call of a function makes beside its transaction, also in goroutines that it starts.
+// writeGuard refuses the writes that a function makes beside its transaction, also in goroutines that it starts.
+// It lasts for all attempts, because such a goroutine may outlive its own.
 type writeGuard struct {
+	label           string
 	inside, outside context.Context // the labels with and without it
 	hasRefused      atomic.Bool
 }
 
-// guarded calls f. A refused write is the error even if f has ignored it, because the rest must not commit.
-func guarded(ctx context.Context, f func() error) error {
-	afterwards := ctx
-	if outer := presentGuard(); outer != nil {
+func openWriteGuard(ctx context.Context) *writeGuard {
+	label := strconv.FormatUint(guards.made.Add(1), 10)
+	g := &writeGuard{label: label, inside: pprof.WithLabels(ctx, pprof.Labels(guardLabel, label)), outside: ctx}
+	guards.byLabel.Store(label, g)
+	guards.open.Add(1)
+	return g
+}
+
+func (g *writeGuard) close() {
+	guards.open.Add(-1)
+	guards.byLabel.Delete(g.label)
+}
+
+// run calls the function. A refused write is the error even if the function has ignored it, because the rest must not commit.
+func (g *writeGuard) run(f func() error) error {
+	goroutine, outer := presentGuard()
+	afterwards := g.outside
+	if outer != nil {
 		afterwards = outer.inside
 	}
-	number := strconv.FormatUint(guards.made.Add(1), 10)
-	g := &writeGuard{inside: pprof.WithLabels(ctx, pprof.Labels(guardLabel, number)), outside: ctx}
-	guards.byNumber.Store(number, g)
-	guards.running.Add(1)
-	pprof.SetGoroutineLabels(g.inside)
-	defer func() {
-		pprof.SetGoroutineLabels(afterwards)
-		guards.running.Add(-1)
-		guards.byNumber.Delete(number)
-	}()
+	restore := switchGuard(goroutine, g, g.inside, afterwards)
+	defer restore()
 	err := f()
 	if g.hasRefused.Load() {
 		return sideWriteProblem()
@@ -60,25 +72,46 @@ func guarded(ctx context.Context, f func() error) error {
 	return err
 }
 
-// presentGuard returns that of the running function which this goroutine belongs to, or nil.
-func presentGuard() *writeGuard {
-	if guards.running.Load() == 0 {
-		return nil
+// switchGuard gives the present goroutine a guard, or none, and the labels that go with that.
+func switchGuard(goroutine string, g *writeGuard, labels, afterwards context.Context) (restore func()) {
+	former, hadOne := guards.byGoroutine.Swap(goroutine, g)
+	pprof.SetGoroutineLabels(labels)
+	return func() {
+		pprof.SetGoroutineLabels(afterwards)
+		if hadOne {
+			guards.byGoroutine.Store(goroutine, former)
+		} else {
+			guards.byGoroutine.Delete(goroutine)
+		}
+	}
+}
+
+// presentGuard returns the number of this goroutine, and the guard of the function that it belongs to, or nil.
+func presentGuard() (goroutine string, g *writeGuard) {
+	if guards.open.Load() == 0 {
+		return "", nil
 	}
 	trace := make([]byte, traceHeadBytes)
 	head, _, _ := bytes.Cut(trace[:runtime.Stack(trace, false)], []byte("\n"))
-	found := guardInTrace.FindSubmatch(head)
-	if found == nil {
-		return nil
+	goroutine = firstGroup(goroutineInTrace, head)
+	stored, found := guards.byGoroutine.Load(goroutine)
+	if !found {
+		stored, _ = guards.byLabel.Load(firstGroup(guardInTrace, head))
 	}
-	stored, _ := guards.byNumber.Load(string(found[1]))
-	g, _ := stored.(*writeGuard)
-	return g
+	g, _ = stored.(*writeGuard)
+	return goroutine, g
+}
+
+func firstGroup(pattern *regexp.Regexp, text []byte) string {
+	if found := pattern.FindSubmatch(text); found != nil {
+		return string(found[1])
+	}
+	return ""
 }
 
 // refuseSideWrite comes before every write, in the goroutine of its caller.
 func refuseSideWrite() error {
-	g := presentGuard()
+	_, g := presentGuard()
 	if g == nil {
 		return nil
 	}
@@ -95,9 +128,9 @@ func sideWriteProblem() *Problem {
 // OutsideTransaction calls f, and lets it write although it is a part of the function of InTransaction or Certify.
 // Such writes happen in each attempt, and stay if the transaction fails.
 func OutsideTransaction(f func()) {
-	if g := presentGuard(); g != nil {
-		pprof.SetGoroutineLabels(g.outside)
-		defer pprof.SetGoroutineLabels(g.inside)
+	if goroutine, g := presentGuard(); g != nil {
+		restore := switchGuard(goroutine, nil, g.outside, g.inside)
+		defer restore()
 	}
 	f()
 }

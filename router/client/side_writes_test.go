@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -45,6 +46,10 @@ func TestAWriteBesideAFunctionIsRefusedEvenIfItsErrorIsIgnored(t *testing.T) {
 			client.OutsideTransaction(func() {})
 			return transact()
 		},
+		"with the labels of a tracer": func() (err error) {
+			pprof.Do(ctx, pprof.Labels("span", "1"), func(context.Context) { err = transact() })
+			return err
+		},
 		"a file": func() error {
 			_, err := c.Files("g").Put(ctx, "a", strings.NewReader("text"), client.PutFileOptions{})
 			return err
@@ -73,6 +78,29 @@ func TestAWriteBesideAFunctionIsRefusedEvenIfItsErrorIsIgnored(t *testing.T) {
 	if n := requests.Load(); n != 0 {
 		t.Errorf("%d requests were sent", n)
 	}
+}
+
+func TestAGoroutineThatOutlivesItsAttemptWritesNothing(t *testing.T) {
+	committing, written := make(chan struct{}), make(chan error)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/execute") {
+			close(committing)
+			if err := <-written; !client.HasCode(err, "outside_transaction") {
+				t.Errorf("got %v", err)
+			}
+		}
+		_, _ = io.WriteString(w, `{"id":"a","status":"committed","revision":1}`)
+	}))
+	defer node.Close()
+	c := newClient(t, client.Config{NoBatches: true}, node.URL)
+	_, _ = client.InTransaction(t.Context(), c, "g", "own id", func(*client.Tx) (int, error) {
+		go func() {
+			<-committing
+			_, err := c.Transact(t.Context(), "g", []byte(`{}`), "")
+			written <- err
+		}()
+		return 0, nil
+	})
 }
 
 func TestOtherGoroutinesWriteWhileAFunctionRuns(t *testing.T) {

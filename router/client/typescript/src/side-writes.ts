@@ -23,7 +23,8 @@ export class WriteGuard {
     if (this.#hasCommitted) return;
     const detail =
       "a function that may run again has written beside its transaction: write through its tx, " +
-      "or after it has returned; put a write that may happen several times into outsideTransaction(() => …)";
+      "or after it has returned; put a write that may happen several times into outsideTransaction(() => …), " +
+      "and also the start of a timer or a worker that outlasts the function";
     const error = new LockstepError({ code: "outside_transaction", outcome: "not_applied", retryable: false, detail });
     this.refusal ??= error;
     throw error;

@@ -34,7 +34,7 @@ class WriteGuard:
         error = LockstepError(
             "a function that may run again has written beside its transaction: write through its "
             "tx, or after it has returned; put a write that may happen several times into "
-            "`with lockstep.outside_transaction():`",
+            "`with lockstep.outside_transaction():`, and also the start of a task that outlasts it",
             code="outside_transaction",
             outcome="not_applied",
         )
