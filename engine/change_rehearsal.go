@@ -75,7 +75,7 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 // RehearseParsed is Rehearse for a parsed document, which may have the rules of time zones.
 func (v *View) RehearseParsed(doc *schema.Document, env *lang.Env, limit uint64, stop <-chan struct{}) (r Rehearsal) {
 	if v.compiled != nil && doc.Same(v.compiled.Doc) {
-		r.Dependants = v.reorderedTables(v.compiled.Schema, doc)
+		r.Dependants = schema.ReorderedTables(v.compiled.Schema, v.compiled.Schema, doc)
 		return r
 	}
 	return v.RehearseIn(doc, env, limit, stop)
@@ -144,7 +144,7 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 	if err := errors.Join(v.planKeptDrops(r, stop), v.planPauses(r)); err != nil {
 		return err
 	}
-	r.Dependants = append(r.Dependants, v.reorderedTables(next.Schema, next.Doc)...)
+	r.Dependants = append(r.Dependants, schema.ReorderedTables(v.compiled.Schema, next.Schema, next.Doc)...)
 	for _, b := range program.Breaks(v.compiled, next, &r.Plan) {
 		if !b.OnlyDelayed() { // the calls that are really pending are listed above
 			r.Dependants = append(r.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: b.Place, Detail: b.Place + ": " + b.Detail})

@@ -20,7 +20,7 @@ type Plan struct {
 	// Warnings say what may be unexpected, but is harmless. Each starts with its place.
 	Warnings []string
 	// Risks may lead to wrong results. They need the same consent as what the change surely breaks.
-	Risks []Dependant
+	Risks    []Dependant
 	Revalued []Revalued
 
 	trimmed   []Dependant // shorter retentions

@@ -8,20 +8,29 @@ import (
 	"github.com/sqlc-dev/meyer/ast"
 )
 
-// agreeingFunction is an aggregate that takes a column and its name. It is true, or fails if the rows of a group
-// have different values. Only adapted statements may call it.
+// agreeingFunction is an aggregate that takes a column and a message. It is true, or fails with that message if the rows
+// of a group have different values. Only adapted statements may call it.
 const agreeingFunction = "all agree"
 
+// disagreement is the format of that message, for the name of a column.
+type disagreement string
+
+const (
+	inGroup disagreement = "%.60s differs between the rows of a group, so its value would be arbitrary: " +
+		"add it or the key of its table to GROUP BY, or choose a value, as with min(%.60[1]s)"
+	inScalar disagreement = "a subquery stands for one value, but its rows differ in %.60s: narrow its condition, choose a row with order by … limit 1, or compare with in"
+)
+
 // requireAgreement adds that aggregate to HAVING for each column. The other uses of a column keep its collation and affinity.
-func (g *grouping) requireAgreement(columns []output) {
+func (g *grouping) requireAgreement(columns []output, otherwise disagreement) {
 	if columns == nil {
 		return
 	}
 	a := g.analysis
 	var calls []string
 	for _, c := range columns {
-		name := sqlite3.Quote(fmt.Sprintf("%.60s", c.name))
-		calls = append(calls, fmt.Sprintf("%s(%s, %s)", sqlite3.QuoteIdentifier(agreeingFunction), a.reference(c), name))
+		message := sqlite3.Quote(fmt.Sprintf(string(otherwise), c.name))
+		calls = append(calls, fmt.Sprintf("%s(%s, %s)", sqlite3.QuoteIdentifier(agreeingFunction), a.reference(c), message))
 	}
 	condition := " coalesce(" + strings.Join(calls, ", ") + ", 1) " // SQLite computes every aggregate, and a list has no depth
 	if g.Having != nil {
@@ -34,8 +43,12 @@ func (g *grouping) requireAgreement(columns []output) {
 	} else if g.Where != nil {
 		last = g.Where
 	}
+	clause := " having"
+	if otherwise == inScalar {
+		clause = " group by null having"
+	}
 	// This span is longer than that of any edit inside the SELECT, and shorter than that of any around it.
-	a.edits.wrap(part{ast.Span{Start: g.Columns[0].Pos(), Stop: last.End()}}, "", " having"+condition)
+	a.edits.wrap(part{ast.Span{Start: g.Columns[0].Pos(), Stop: last.End()}}, "", clause+condition)
 }
 
 // agreement is the state of agreeingFunction for one group.
@@ -64,8 +77,7 @@ func (g *agreement) Step(ctx sqlite3.Context, args ...sqlite3.Value) {
 	}
 	err := g.run.charge(uint64(len(v.bytes) / copiedPerCost))
 	if v != g.first {
-		err = invalid("%s differs between the rows of a group, so its value would be arbitrary: "+
-			"add it or the key of its table to GROUP BY, or choose a value, as with min(%[1]s)", args[1].Text())
+		err = invalid("%s", args[1].Text())
 	}
 	g.run.stops(ctx, err)
 }

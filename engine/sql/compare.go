@@ -160,6 +160,7 @@ func (a *analysis) rows(in *scope, list ...ast.Expr) (r operandRows) {
 				row = append(row, a.operand(x, in))
 			}
 		case *ast.SubqueryExpr:
+			a.sources.noteScalar(e)
 			columns := a.query(e.Select, in)
 			if len(columns) != 1 {
 				for i := range columns {

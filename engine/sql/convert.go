@@ -64,6 +64,8 @@ type conversion struct {
 	width int
 	// onlyText means that the value is only checked, and must not be a number.
 	onlyText bool
+	// onlyNumber means that the value is only checked, and must not be text other than a number.
+	onlyNumber bool
 	// noInstant means that the value is only checked, and must not be the text of a timestamp.
 	noInstant bool
 	// isAlwaysChecked means that a parameter is checked even if it has other uses.
@@ -138,6 +140,9 @@ func (c *conversion) apply(v value.Value) (value.Value, error) {
 	}
 	if c.noInstant {
 		return value.Value{}, refuseInstant(v)
+	}
+	if c.onlyNumber && v.Kind() == value.String && !numberText.MatchString(v.Str()) {
+		return value.Value{}, cmp.Or(refuseInstant(v), textBesideNumber(c.name, v.Str()))
 	}
 	if c.amongInts {
 		return amongInts(v, c.toward)

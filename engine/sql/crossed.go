@@ -7,7 +7,7 @@ import (
 )
 
 // A union and an INSERT match columns by position, and * doesn't show the positions. So a strict statement may not
-// use * where two names would change places.
+// use * where a name would miss its namesake.
 
 // givenRows is the name under which a derived statement reads a SELECT of its author.
 const givenRows = "given rows"
@@ -62,7 +62,7 @@ func columnNamesOf(columns []output) (names []string) {
 	return names
 }
 
-// crossed returns the first name that meets another one, although both lists have both.
+// crossed returns the first name that meets another one, although one of the two has its namesake at another place.
 func crossed(names, places []string) (name, place string) {
 	isName, isPlace := map[string]bool{}, map[string]bool{}
 	count := min(len(names), len(places))
@@ -70,7 +70,7 @@ func crossed(names, places []string) (name, place string) {
 		isName[names[i]], isPlace[places[i]] = true, true
 	}
 	for i := range count {
-		if names[i] != places[i] && isPlace[names[i]] && isName[places[i]] {
+		if names[i] != places[i] && (isPlace[names[i]] || isName[places[i]]) {
 			return names[i], places[i]
 		}
 	}

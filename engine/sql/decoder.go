@@ -21,6 +21,8 @@ type decoder struct {
 	// isPlainText means that text is never a timestamp or a uint, however it looks.
 	isPlainText bool
 	mayBePadded bool
+	// isWhole means that SQL computes it from ints, so a huge double is an overflow. It is set only for a strict statement.
+	isWhole bool
 
 	// These are set only for typed expressions, and serve if types are mixed.
 	isTyped           bool
@@ -70,6 +72,7 @@ func (a *analysis) decoderOf(f form, name string) decoder {
 		kind:        f.resultKind(),
 		isPlainText: isString || isGivenText,
 		mayBePadded: f.mayBePadded(),
+		isWhole:     a.conn.run.isStrict && f.only(fromNumber|fromNumberLiteral|fromAmount|fromDuration) && !f.is(floating),
 	}
 	if f.has(fromDecimal) {
 		d.decimal = new(f.toDecimal(name))
@@ -187,6 +190,8 @@ func (s *statement) read(v sqlite3.Value, kind lang.Kind, d *decoder) (value.Val
 		text, err := d.decimal.decimal(valueOf(v))
 		exact, _ := fromText(lang.KDecimal, []byte(text.Str()))
 		return exact, lang.KDecimal, err
+	case stored == lang.KDouble && d.isWhole && math.Abs(v.Float()) >= math.MaxInt64:
+		return value.Value{}, lang.KNull, failed("integer overflow: calculate with decimal(x), or %s", asDouble)
 	case stored == lang.KDouble && d.ofNumbers == lang.KDuration && math.Abs(v.Float()) < math.MaxInt64: // as in avg(took)
 		return value.OfDuration(int64(math.Round(v.Float()))), lang.KDuration, nil
 	case stored == lang.KString && d.ofText == lang.KDuration:

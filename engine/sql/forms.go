@@ -187,6 +187,7 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 		}
 		return f
 	case *ast.SubqueryExpr:
+		a.sources.noteScalar(e)
 		if columns := a.query(e.Select, in); len(columns) > 0 {
 			a.chosenFrom[e] = columns[0].defined.operands()
 			return columns[0].form.withoutOrder()

@@ -21,10 +21,26 @@ type sources struct {
 	columns map[ast.Expr]output             // what each name means
 	tables  map[*ast.TableRef]*schema.Table // nil for a subquery or a function
 	joined  map[*ast.TableRef][][2]output   // the columns that USING or NATURAL compares
+	scalars map[ast.SelectCore]bool         // the subqueries that stand for one row, and don't choose it
 }
 
 func newSources() sources {
-	return sources{columns: map[ast.Expr]output{}, tables: map[*ast.TableRef]*schema.Table{}, joined: map[*ast.TableRef][][2]output{}}
+	return sources{
+		columns: map[ast.Expr]output{}, tables: map[*ast.TableRef]*schema.Table{},
+		joined: map[*ast.TableRef][][2]output{}, scalars: map[ast.SelectCore]bool{},
+	}
+}
+
+// noteScalar is for a subquery of which SQLite takes the first row. ORDER BY, LIMIT and windows show that this is meant.
+func (s sources) noteScalar(e *ast.SubqueryExpr) {
+	q, isSelect := e.Select.Cores[0].(*ast.SelectQuery)
+	if isSelect && len(e.Select.Cores) == 1 && q.OrderBy == nil && q.Limit == nil && !hasWindows(q) {
+		s.scalars[q] = true
+	}
+}
+
+func hasWindows(q *ast.SelectQuery) bool {
+	return slices.ContainsFunc(q.Columns, func(c *ast.ResultColumn) bool { return nodesIn[*ast.WindowDef](c) != nil })
 }
 
 // selectScope is one SELECT, without the other branches of its union.
@@ -62,6 +78,8 @@ func (a *analysis) checkGroups() {
 		switch {
 		case len(q.GroupBy) > 0 || len(calls) > 0:
 			g.checkAggregation(calls)
+		case a.sources.scalars[q.SelectQuery]: // its rows are one group
+			g.requireAgreement(g.findArbitrary(g.results, g.afterGrouping()), inScalar)
 		case q.Distinct == ast.DistinctDistinct:
 			g.checkDistinct()
 		}
@@ -85,7 +103,7 @@ func (g *grouping) checkAggregation(calls []*ast.FuncCall) {
 			g.agreeOn(e)
 		}
 	}
-	g.requireAgreement(g.findArbitrary(g.results, g.afterGrouping()))
+	g.requireAgreement(g.findArbitrary(g.results, g.afterGrouping()), inGroup)
 }
 
 func (g *grouping) checkDistinct() {

@@ -13,6 +13,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"lockstep/engine"
+	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -211,6 +212,7 @@ func BenchmarkReports(b *testing.B) {
 
 func TestMergingLeavesTheseAlone(t *testing.T) {
 	g := salesGroup(t, 2000)
+	g.setLanguage(lang.TenantsVersion) // a later one reads all rows of a subquery that stands for one value
 	for text, o := range map[string]Options{
 		// The aggregates are not those of the query that reads the table.
 		"select count(*) over () from sales window w as (order by sum(items)) limit 1":                                       {},

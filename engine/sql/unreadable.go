@@ -2,14 +2,17 @@ package sql
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/sqlc-dev/meyer/ast"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/value"
 )
 
@@ -46,7 +49,7 @@ func (a *analysis) try(e *ast.FuncCall, in *scope) form {
 // needNumber checks an operand that may be text.
 func (a *analysis) needNumber(o operand, use numberUse) {
 	mayBeText := o.has(fromString|fromJSON|anyTime|fromTextLiteral|fromParam|fromList) && o.width() == 0
-	mayBeTooLarge := use&asInteger != 0 && o.has(fromUint)
+	mayBeTooLarge := use&asInteger != 0 && (o.has(fromUint) || o.is(floating))
 	if !a.conn.run.isStrict || o.has(fromDuration|fromDecimal) || !mayBeText && !mayBeTooLarge {
 		return
 	}
@@ -77,11 +80,13 @@ func checkNumber(text, name string, use numberUse) error {
 
 // checkedNumber is the function behind numberFunction.
 func (c *conn) checkedNumber(ctx sqlite3.Context, args ...sqlite3.Value) {
-	if args[0].Type() != sqlite3.TEXT {
+	use := numberUse(args[2].Int())
+	isTooLarge := use&asInteger != 0 && args[0].Type() == sqlite3.FLOAT && math.Abs(args[0].Float()) >= math.MaxInt64
+	if args[0].Type() != sqlite3.TEXT && !isTooLarge {
 		ctx.ResultValue(args[0])
 		return
 	}
-	text, use := args[0].Text(), numberUse(args[2].Int())
+	text := args[0].Text()
 	if c.run.stops(ctx, c.run.charge(uint64(len(text)))) {
 		return
 	}
@@ -101,6 +106,16 @@ func (a *analysis) mustCheckTime(o operand) bool {
 	return a.conn.run.isStrict && !a.withinTry && o.origin != 0 && !o.only(anyInstant) && !isNow
 }
 
+// hasImpossibleDay reports whether a time begins like '2026-02-31', which SQLite would take for a day in March.
+func hasImpossibleDay(v value.Value) bool {
+	if v.Kind() != value.String || len(v.Str()) < len(time.DateOnly) {
+		return false
+	}
+	day := v.Str()[:len(time.DateOnly)]
+	_, err := time.Parse(time.DateOnly, day)
+	return err != nil && dayOrSecond.MatchString(day)
+}
+
 // noTime explains why a date function has returned null.
 func noTime(function string, time value.Value) error {
 	text := string(value.AppendText(nil, time))
@@ -114,7 +129,37 @@ func (a *analysis) refuseNumbersBesideText(ordered bool, list []operand) {
 	for i := 1; i < len(list); i++ {
 		a.refuseNumberBeside(list[0], list[i], ordered)
 		a.refuseNumberBeside(list[i], list[0], ordered)
+		if ordered {
+			a.needNumberBeside(list[0], list[i])
+			a.needNumberBeside(list[i], list[0])
+		}
 	}
+}
+
+// needNumberBeside checks what is ordered against a number. Other text would be greater in every row.
+func (a *analysis) needNumberBeside(number, other operand) {
+	if !number.only(plainNumber) {
+		return
+	}
+	check := conversion{name: a.nameOf(number), onlyNumber: true}
+	p, isParam := other.node.(*ast.BindParam)
+	l, isLiteral := other.node.(*ast.Literal)
+	switch {
+	case isParam && number.has(fromNumber):
+		a.checks = append(a.checks, paramCheck{p.Number, a.number(check)})
+	case isLiteral && l.Kind == ast.LitString && number.has(fromNumber):
+		_, err := check.apply(value.OfString(l.Value))
+		a.fail(err)
+	case other.only(fromJSON|fromList) && other.meaning == meansItem: // JSON may have a number in quotes
+		a.needNumber(other, 0)
+		a.convert(other, conversion{kind: lang.KInt, digits: true})
+	case other.origin == fromString && number.column != "": // that column converts the text of a number
+		a.needNumber(other, 0)
+	}
+}
+
+func textBesideNumber(number, text string) error {
+	return invalid("%s is a number, and %.40q is none, so it would be greater than all: compare with a number", number, text)
 }
 
 func (a *analysis) refuseNumberBeside(text, other operand, ordered bool) {

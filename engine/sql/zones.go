@@ -151,7 +151,9 @@ func (c *conn) callDateFunction(args []sqlite3.Value, isChecked bool) (value.Val
 			err = c.checkModifier(modifier.Str())
 		}
 	}
-	if err == nil && isChecked && v.IsNull() && !slices.ContainsFunc(list, value.Value.IsNull) {
+	isUnread := v.IsNull() && !slices.ContainsFunc(list, value.Value.IsNull)
+	isRolledOver := len(at) == 1 && hasImpossibleDay(at[0]) // a modifier such as 'floor' may deal with it
+	if err == nil && isChecked && (isUnread || isRolledOver) {
 		err = noTime(name, at[0])
 	}
 	return v, err

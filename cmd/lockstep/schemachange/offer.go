@@ -35,7 +35,7 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 	defer cl.Close()
 	read, cancel := context.WithTimeout(ctx, client.DefaultTimeout)
 	defer cancel()
-	current, err := cl.Schema(read, s.Group)
+	current, err := cl.SchemaAsWritten(read, s.Group, false)
 	if err != nil {
 		return fmt.Errorf("reading the schema of %s: %w", s.Group, err)
 	}

@@ -161,6 +161,10 @@ func Compare(oldName string, was []byte, newName string, is []byte) (*Review, er
 	if r.Changed = !bytes.Equal(old.Doc.Canonical(), next.Doc.Canonical()); r.Changed {
 		r.compare(old, next)
 	}
+	for _, d := range schema.ReorderedTables(old.Schema, next.Schema, next.Doc) {
+		r.add("breaks", d.Name, strings.TrimPrefix(d.Detail, d.Name+": "))
+		r.Changed, r.BreaksCallers = true, true
+	}
 	return r, nil
 }
 
