@@ -24,6 +24,7 @@ from ._nearby import Nearby, Read
 from ._pool import Pool
 from ._primaries import SHORTCUT_PATIENCE, Primaries
 from ._retry import (
+    ANSWER_GRACE,
     JSON,
     LONGEST_PAUSE,
     NDJSON,
@@ -33,6 +34,7 @@ from ._retry import (
     Tries,
     jitter,
     path,
+    server_time,
 )
 from ._runtime import Runtime
 from ._settings import Settings
@@ -43,8 +45,6 @@ T = TypeVar("T")
 
 log = logging.getLogger("lockstep")
 
-# We wait this much longer than the server, so that its answer with an outcome arrives in time.
-_ANSWER_GRACE = 0.25
 _OPENING_ROUNDS = 3
 _LEAST_COMPRESSED = 1024
 
@@ -52,11 +52,6 @@ _LEAST_COMPRESSED = 1024
 @dataclass
 class _Usual:
     server: int = 0  # the one that answered last, for a core and all its twins
-
-
-def server_time(left: float) -> float:
-    """Return the time to give to the server if we wait for `left` seconds."""
-    return max(left - min(_ANSWER_GRACE, left / 10), 0.001)
 
 
 class Core:
@@ -410,7 +405,7 @@ class Core:
             # Work that is too slow for every server gets more time.
             doublings = min(request.exceeded // len(self.routes), 8)
             asked = min(asked, (self.patience.attempt + request.wait) * 2**doublings)
-        return asked, min(deadline, now + asked + _ANSWER_GRACE)
+        return asked, min(deadline, now + asked + ANSWER_GRACE)
 
     async def _attempt(
         self,

@@ -16,6 +16,8 @@ JSON = "application/json"
 NDJSON = "application/x-ndjson"
 FIRST_PAUSE = 0.02
 LONGEST_PAUSE = 1.0
+# We wait this much longer than the server, so that its answer with an outcome arrives in time.
+ANSWER_GRACE = 0.25
 # The time that must be left to try again after row_held.
 _LEAST_HELD_ATTEMPT = 0.3
 
@@ -25,6 +27,11 @@ Failure = Problem | Broken
 def jitter(pause: float) -> float:
     """Shorten a pause at random, so that clients that failed together don't return together."""
     return random.uniform(pause / 2, pause)
+
+
+def server_time(left: float) -> float:
+    """Return the time to give to the server if we wait for `left` seconds."""
+    return max(left - min(ANSWER_GRACE, left / 10), 0.001)
 
 
 def path(*names: str) -> str:
