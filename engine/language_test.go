@@ -124,7 +124,7 @@ func TestTwoLanguageVersionsSideBySide(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = a.Apply(change)
-	if !errors.Is(err, lang.ErrUnknownVersion) || !strings.Contains(err.Error(), "version 1001, where this program knows [1 2 3 4 5 6 7 8 9]; run a program that knows it") {
+	if !errors.Is(err, lang.ErrUnknownVersion) || !strings.Contains(err.Error(), "version 1001, where this program knows [1 2 3 4 5 6 7 8 9 10]; run a program that knows it") {
 		t.Fatalf("the older program should reject the switch: %v", err)
 	}
 	if err := storeA.Close(); err != nil {

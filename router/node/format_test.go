@@ -134,7 +134,7 @@ func TestSlowTheLanguageIsSwitchedWhenAllKnowIt(t *testing.T) {
 		t.Fatalf("a version that n3 does not know: %d %s", status, text)
 	}
 	status, _, text = nodes[2].ask(http.MethodPut, path, "application/yaml", []byte(bank.Schema))
-	if status != 422 || !strings.Contains(text, "this program knows [1 2 3 4 5 6 7 8 9]") {
+	if status != 422 || !strings.Contains(text, "this program knows [1 2 3 4 5 6 7 8 9 10]") {
 		t.Fatalf("a version that the asked node does not know: %d %s", status, text)
 	}
 	trial := `{"steps": [], "return": "trial(21) * 2"}`
