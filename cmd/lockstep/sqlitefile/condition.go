@@ -224,7 +224,9 @@ func constantFor(column *Column, op ast.Operator, e ast.Expr) string {
 	case column.Type == "bool" && !isEquality:
 		return ""
 	}
-	return column.literal(&v)
+	literal := column.literal(&v)
+	column.comparedTo = append(column.comparedTo, literal)
+	return literal
 }
 
 func constantOf(e ast.Expr) (v cell, ok bool) {

@@ -32,6 +32,8 @@ func TestPartialIndexesAndChecksAreKeptOrListed(t *testing.T) {
 	} {
 		expectIn(t, true, table+where, want)
 	}
+	expectIn(t, true, "CREATE TABLE t(m INT, s TEXT NOT NULL CHECK (s IN ('a', 'b'))); CREATE UNIQUE INDEX u ON t(m) WHERE s != 'gone'",
+		`where: 'row.s != "gone"'`, `expr: 'row.s == "a" || row.s == "b"'`)
 	expectIn(t, true, "CREATE TABLE t(a DATE, b DATE NOT NULL, CHECK (a <= b))", `expr: 'row.a == null || row.a <= row.b', code: check_1`)
 	expectIn(t, true, "CREATE TABLE t(n INT CHECK (n > 0)); PRAGMA ignore_check_constraints=on; INSERT INTO t VALUES (0)", "it fails for 1 of the rows")
 }

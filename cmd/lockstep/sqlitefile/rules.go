@@ -41,6 +41,9 @@ type keptCheck struct{ sql, cel string }
 // chooseChecks makes one_of of checks such as (status IN ('open', 'paid')), and translates the others.
 func (t *Table) chooseChecks() (err error) {
 	for _, check := range t.checks {
+		t.translateCheck(check) // oneOf needs the constants of all conditions
+	}
+	for _, check := range t.checks {
 		if m := inList.FindStringSubmatch(check); m != nil && t.hasApplications() {
 			if c := t.column(strings.Trim(m[1], "\"`[]")); c != nil && c.oneOf == nil {
 				if c.oneOf, err = t.oneOf(c, m[2]); err != nil {
@@ -57,11 +60,19 @@ func (t *Table) chooseChecks() (err error) {
 	return nil
 }
 
+func (t *Table) translateCheck(sql string) string {
+	e, err := parser.ParseExpr(sql)
+	if err != nil {
+		return ""
+	}
+	return t.translate(e, true)
+}
+
 // keepCheck translates a check if all rows pass it. SQLite can be told to ignore checks.
 func (t *Table) keepCheck(sql string) error {
 	check := keptCheck{sql: strings.Join(strings.Fields(sql), " ")}
-	if e, err := parser.ParseExpr(sql); err == nil && len(t.keptChecks) < schema.MaxChecks {
-		check.cel = t.translate(e, true)
+	if len(t.keptChecks) < schema.MaxChecks {
+		check.cel = t.translateCheck(sql)
 	}
 	if check.cel == "" {
 		t.omit("check %s", check.sql)
@@ -98,7 +109,9 @@ func (t *Table) oneOf(c *Column, list string) (values []string, err error) {
 			listed[literal] = true
 		}
 	})
-	if err != nil || listed[""] || c.celDefault != "" && !listed[c.celDefault] {
+	// A schema refuses a comparison with a value that one_of rules out.
+	isComparedToOthers := slices.ContainsFunc(c.comparedTo, func(literal string) bool { return !listed[literal] })
+	if err != nil || isComparedToOthers || listed[""] || c.celDefault != "" && !listed[c.celDefault] {
 		return nil, err
 	}
 	err = t.db.each("SELECT "+c.expression+" FROM "+sqlite3.QuoteIdentifier(t.Source)+" NOT INDEXED", func(s *sqlite3.Stmt) {

@@ -57,7 +57,8 @@ type Column struct {
 	scale      int      // of a decimal
 	oneOf      []string // as YAML
 	sequence   bool
-	collated   bool // its text isn't compared byte by byte
+	comparedTo []string // the constants of its conditions, in CEL
+	collated   bool     // its text isn't compared byte by byte
 }
 
 type index struct {

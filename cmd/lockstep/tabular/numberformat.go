@@ -46,7 +46,11 @@ var (
 var builtInCodes = map[int]string{
 	1: "0", 2: "0.00", 3: "#,##0", 4: "#,##0.00", 9: "0%", 10: "0.00%",
 	37: "#,##0;(#,##0)", 38: "#,##0;(#,##0)", 39: "#,##0.00;(#,##0.00)", 40: "#,##0.00;(#,##0.00)",
+	5: localCurrency, 6: localCurrency, 7: localCurrency, 8: localCurrency, 42: localCurrency, 44: localCurrency,
 }
+
+// localCurrency stands for the formats whose sign depends on the reader's country.
+const localCurrency = "¤General"
 
 // parseFormat interprets a format's code, or else its built-in id.
 func parseFormat(id int, code string) (f numberFormat) {

@@ -81,6 +81,9 @@ func TestTotalsAndHiddenRowsNeedADecision(t *testing.T) {
 		{"sums of other columns", Options{}, sheetOf("", "id|int|uint", "1|1=SUM(A$2:A2)|2=SUM(A2:B2)"), "2:1,1,2"},
 		{"a label", Options{}, "name,decimal\na,\"$1,000.50\"\nb,$2.25\nTotal:,\"$1,002.75\"\n", `…3:"b","2.25" 4:` + refused},
 		{"subtotals", Options{Totals: "skip"}, "name;double\na;1,5\nNord Summe;1,5\nb;2\nc;-1\nSumme;1\nGesamt;2,5\n", `2:"a",1.5 4:"b",2 5:"c",-1`},
+		{"a label in the middle", Options{}, "id,name,int\n2026,Ann,10\n2026,Bob,20\n2026,Total,30\n", `…3:2026,"Bob",20 4:` + refused},
+		{"a balance", Options{}, "name,int\nAnn,10\nBob,-10\nTotal,0\n", `…3:"Bob",-10 4:` + refused},
+		{"an id that is a sum", Options{}, "id,name\n1,Alien\n2,Heat\n3,Total Recall\n", `…4:3,"Total Recall"`},
 		{"a company", Options{}, "name,int\nShell,5\nTotal,7\n", `2:"Shell",5 3:"Total",7`},
 		{"hidden", Options{}, filtered, `2:"a",1 3:!this row is hidden…--hidden skip…`},
 		{"hidden and skipped", Options{Hidden: "skip"}, filtered, `2:"a",1`},
@@ -94,6 +97,7 @@ func TestAFormatMattersByTheColumnsType(t *testing.T) {
 		{"a code", Options{}, sheetOf("", "name|int", "21341234@3|21341234@3"), `2:"02134-1234",21341234`},
 		{"an amount", Options{}, sheetOf("", "name|decimal", "1.5@4|1.5@4"), `2:"$1.50","1.5"`},
 		{"a percentage", Options{}, sheetOf("", "name|double", "0.15@6|0.15@6"), `2:"15%",0.15`},
+		{"a local currency", Options{}, sheetOf("", "decimal", "1.5@7", "2.5@5"), `2:"1.5" 3:!…shows €…`},
 		{"two currencies", Options{}, sheetOf("", "decimal", "1.5@4", "2.5@5"), `2:"1.5" 3:!…shows €, but $ in line 2…`},
 	})
 	expect(t, described(t, sheetOf("", "zip|price|share", "902101234@3|1.5@4|0.15@6"), Options{}), "zip:string price:double share:double")

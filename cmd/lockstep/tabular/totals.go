@@ -42,6 +42,7 @@ type totals struct {
 // columnSums has a sum for each of decimalMarks, because a column's mark may not be decided yet.
 type columnSums struct {
 	all, recent [2]float64 // recent: since the last total
+	hasAmounts  bool
 }
 
 // isTotal must get each record once, in their order.
@@ -49,7 +50,7 @@ func (t *totals) isTotal(rec *Record) bool {
 	for len(t.columns) < len(rec.Cells) {
 		t.columns = append(t.columns, columnSums{})
 	}
-	if rec.sumsUp || hasTotalLabel(rec.Cells) && t.matches(rec.Cells) {
+	if rec.sumsUp || t.matches(rec.Cells) {
 		for i := range t.columns {
 			t.columns[i].recent = [2]float64{}
 		}
@@ -59,17 +60,23 @@ func (t *totals) isTotal(rec *Record) bool {
 		for mark, amount := range amountsOf(c.Text) {
 			t.columns[i].all[mark] += amount
 			t.columns[i].recent[mark] += amount
+			t.columns[i].hasAmounts = t.columns[i].hasAmounts || amount != 0
 		}
 	}
 	return false
 }
 
+// matches reports whether a row has a label, and to the right of it a sum. An id to its left may equal one by chance.
 func (t *totals) matches(cells []Cell) bool {
 	const tolerance = 0.005 // a saved sheet has rounded numbers, but the total of the exact ones
-	for i, c := range cells {
-		for mark, amount := range amountsOf(c.Text) {
-			isNear := func(sum float64) bool { return math.Abs(sum-amount) < tolerance*math.Abs(amount) }
-			if isNear(t.columns[i].all[mark]) || isNear(t.columns[i].recent[mark]) {
+	const noise = 1e-6      // of a sum that should be zero
+	label := slices.IndexFunc(cells, isTotalLabel)
+	for i := label + 1; label >= 0 && i < len(cells); i++ {
+		sums := &t.columns[i]
+		isZero := sums.hasAmounts && len(cells[i].Text) > 0 && len(bytes.Trim(cells[i].Text, "0.,")) == 0
+		for mark, amount := range amountsOf(cells[i].Text) {
+			isNear := func(sum float64) bool { return math.Abs(sum-amount) <= tolerance*math.Abs(amount)+noise }
+			if (amount != 0 || isZero) && (isNear(sums.all[mark]) || isNear(sums.recent[mark])) {
 				return true
 			}
 		}
@@ -77,14 +84,13 @@ func (t *totals) matches(cells []Cell) bool {
 	return false
 }
 
-// hasTotalLabel reports whether the first value begins or ends with one of totalWords.
-func hasTotalLabel(cells []Cell) bool {
+// isTotalLabel reports whether a cell begins or ends with one of totalWords.
+func isTotalLabel(c Cell) bool {
 	const maxLabelBytes = 60
-	i := slices.IndexFunc(cells, func(c Cell) bool { return len(c.Text) > 0 })
-	if i < 0 || len(cells[i].Text) > maxLabelBytes || allDigits(cells[i].Text) {
+	if len(c.Text) > maxLabelBytes || looksNumeric(c.Text) {
 		return false
 	}
-	label := bytes.Trim(cells[i].Text, " :*")
+	label := bytes.Trim(c.Text, " :*")
 	first, _, _ := bytes.Cut(label, []byte(" "))
 	last := label[bytes.LastIndexByte(label, ' ')+1:]
 	return isOneOf(first, totalWords...) || isOneOf(last, totalWords...)

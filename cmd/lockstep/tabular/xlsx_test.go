@@ -32,7 +32,7 @@ func testWorkbook(properties string, sheets ...string) string {
 	add("strings.xml", `<si><t>name</t></si><si><r><t>'=a_x000D_</t></r><r><t>_x005F_x0041_</t></r><rPh><t>no</t></rPh></si>`)
 	add("styles.xml", `<numFmts><numFmt numFmtId="164" formatCode="000"/><numFmt numFmtId="165" formatCode="00000\-0000"/>
 		<numFmt numFmtId="166" formatCode="[$$-409]0.00"/><numFmt numFmtId="167" formatCode="0.00\ [$€-407]"/></numFmts>
-		<cellXfs><xf/><xf numFmtId="22"/><xf numFmtId="164"/><xf numFmtId="165"/><xf numFmtId="166"/><xf numFmtId="167"/><xf numFmtId="9"/></cellXfs>`)
+		<cellXfs><xf/><xf numFmtId="22"/><xf numFmtId="164"/><xf numFmtId="165"/><xf numFmtId="166"/><xf numFmtId="167"/><xf numFmtId="9"/><xf numFmtId="44"/></cellXfs>`)
 	_ = z.Close()
 	return out.String()
 }

@@ -17,6 +17,7 @@ import (
 type growingSchema struct {
 	run      *importRun
 	etag     string // of the group's schema; empty if it has none
+	read     []byte // that schema
 	document []byte // the group's schema with the added tables
 	added    []byte // YAML; nil if the group lacks no table
 	known    map[string]bool
@@ -39,7 +40,7 @@ func (r *importRun) readSchema(ctx context.Context) (*growingSchema, error) {
 	}
 	r.lastSchema = current.Document
 	known, err := tableNames(current.Document)
-	return &growingSchema{run: r, etag: current.ETag, document: current.Document, known: known, partial: partial}, err
+	return &growingSchema{run: r, etag: current.ETag, read: current.Document, document: current.Document, known: known, partial: partial}, err
 }
 
 // tableNames returns the names and the old names of a schema's tables.
@@ -137,7 +138,10 @@ func (s *growingSchema) put(ctx context.Context, document []byte, dry bool) erro
 	r := s.run
 	ctx, cancel := context.WithTimeout(ctx, r.conn.Timeout)
 	defer cancel()
-	answer, err := r.cl.PutSchema(ctx, r.group, document, client.SchemaOptions{DryRun: dry, IfMatch: s.etag, IfAbsent: s.etag == "", RefuseDrops: true})
+	// An import only adds, apart from its own marks and the references that it postpones. The plan counts those as breaks.
+	o := client.SchemaOptions{DryRun: dry, IfMatch: s.etag, IfAbsent: s.etag == "", RefuseDrops: true}
+	o.AllowBreaks = hasMarks(s.read) || hasMarks(document)
+	answer, err := r.cl.PutSchema(ctx, r.group, document, o)
 	if client.HasCode(err, "changed") {
 		return fmt.Errorf("%w\nThe schema was changed meanwhile: repeat the command", err)
 	} else if err != nil {
@@ -153,4 +157,10 @@ func (s *growingSchema) put(ctx context.Context, document []byte, dry bool) erro
 		r.lastSchema = document
 	}
 	return nil
+}
+
+// hasMarks reports whether a document has a procedure that stands for an unfinished import.
+func hasMarks(document []byte) bool {
+	var parts importer.Parts
+	return json.Unmarshal(document, &parts) == nil && (isUnfinished(parts) || len(parts.Postponed()) > 0)
 }
