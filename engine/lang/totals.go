@@ -73,7 +73,7 @@ func (s *needsWalk) visit(e ast.Expr) {
 		s.Summed = append(s.Summed, s.lists(args[1])...)
 	case slices.Contains([]string{"sum", "avg", "min", "max", "least", "greatest", "join"}, strings.TrimPrefix(name, ".")):
 		s.Summed = append(s.Summed, s.lists(args...)...)
-	case (name == operators.Index || name == "slice") && len(args) > 0 && isSorted(args[0]): // it picks the least or the greatest
+	case (name == operators.Index || name == "slice") && len(args) > 0 && comesFromSort(args[0]): // it picks the least or the greatest
 		s.Summed = append(s.Summed, s.lists(args[0])...)
 	case name == operators.Index && args[0].Kind() == ast.IdentKind: // as in page[size(page) - 1]
 		ast.PreOrderVisit(args[1], ast.NewExprVisitor(func(part ast.Expr) {
@@ -85,9 +85,9 @@ func (s *needsWalk) visit(e ast.Expr) {
 	}
 }
 
-func isSorted(list ast.Expr) bool {
+func comesFromSort(list ast.Expr) bool {
 	name, args := callOf(list)
-	return name == "sort" || name == "reverse" && len(args) == 1 && isSorted(args[0])
+	return name == "sort" || name == "reverse" && len(args) == 1 && comesFromSort(args[0])
 }
 
 // namedSize is SizeOf for a tree.
