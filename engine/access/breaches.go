@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
@@ -133,7 +134,7 @@ func (r *Role) fileBreaches() (all []Breach) {
 	}
 	for _, prefix := range slices.Concat(r.Files.Read, r.Files.Write) {
 		if folder := asFolder(prefix); folder != prefix {
-			add(fmt.Sprintf("the prefix %q of ", prefix), fmt.Sprintf(" doesn't end at a slash, so it could also mean %q; write %q", prefix+"2/", folder))
+			add(prose.Sprintf("the prefix %q of ", prefix), prose.Sprintf(" doesn't end at a slash, so it could also mean %q; write %q", prefix+"2/", folder))
 		}
 	}
 	if len(r.Lookups) > 0 && !r.Files.Empty() && r.Files.When == "" {

@@ -117,7 +117,7 @@ func TestPartsNeedRights(t *testing.T) {
 	early := bothDeposits(`"id": "early"`, "5")
 	m.must("POST", euTransactions, early)
 	for _, group := range []string{"eu", "us"} {
-		m.must("PUT", "/v1/roles/"+group, fmt.Sprintf(`{"role": %q, "group": %[1]q, "call": [{"procedure": "deposit"}]}`, group))
+		m.must("PUT", "/v1/roles/"+group, fmt.Sprintf(`{"role": %q, "group": %[1]q, "call": [{"procedure": "deposit"}], "read": ["accounts"]}`, group))
 	}
 	admin := m.expecter(m.grant("", "root", "admin"))
 	local, global := m.expecter(m.grant("", "local", "eu")), m.expecter(m.grant("", "global", "eu", "us"))

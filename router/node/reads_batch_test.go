@@ -87,7 +87,7 @@ procedures:
     steps: [{insert: {table: cards, row: {id: params.id, owner: params.owner}}}, {insert: {table: pins, row: {id: params.id}}}]
   count: {steps: [{scan: {table: cards, as: all}}], return: size(all)}
 `)
-	m.must("PUT", "/v1/roles/own", `{"role": "own", "group": "cards", "call": ["count"], "read": [{"table": "cards", "when": "row.owner == caller.name"}]}`)
+	m.must("PUT", "/v1/roles/own", `{"role": "own", "group": "cards", "call": [{"procedure": "count", "when": "true"}], "read": [{"table": "cards", "when": "row.owner == caller.name"}]}`)
 	m.must("POST", cardTransactions, addCard(1, "ann"))
 	m.must("POST", cardTransactions, addCard(2, "bob"))
 	root := m.expecter(m.grant("", "root", "admin"))
