@@ -64,8 +64,12 @@ func combine(lists []*x509.RevocationList) *keptLists {
 			all.text = append(all.text, pem.EncodeToMemory(&pem.Block{Type: listType, Bytes: list.Raw})...)
 		}
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q", slices.Sorted(maps.Keys(all.revoked))))
-	all.digest = hex.EncodeToString(sum[:16])
+	sum := sha256.New()
+	for _, key := range slices.Sorted(maps.Keys(all.revoked)) {
+		one := sha256.Sum256([]byte(key))
+		sum.Write(one[:])
+	}
+	all.digest = hex.EncodeToString(sum.Sum(nil)[:16])
 	return all
 }
 

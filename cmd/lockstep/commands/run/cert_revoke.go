@@ -14,7 +14,11 @@ import (
 	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/txlog/cert"
+	"lockstep/txlog/system"
 )
+
+// maxCertificateBytes has room for any chain of certificates.
+const maxCertificateBytes = 1 << 20
 
 // revocation is the result of cert revoke.
 type revocation struct {
@@ -118,7 +122,7 @@ func readRevocable(m *certFlags, by *cert.Authority, name string) (*big.Int, cer
 	if _, err := os.Stat(file); err != nil {
 		file = name
 	}
-	text, err := os.ReadFile(file)
+	text, err := system.ReadPEM(file, maxCertificateBytes)
 	if err != nil {
 		return nil, cert.Facts{}, fmt.Errorf("%w: name a file, or give the certificate's number (--number)", err)
 	}
