@@ -46,12 +46,17 @@ func (rq *Request) DecodeOptional(into any) *api.Problem {
 // byteOrderMark begins the files of some programs on Windows. RFC 8259 allows a reader of JSON to ignore it.
 const byteOrderMark = "\ufeff"
 
-// readDocument is readBody for text.
+// readDocument is readBody for text that will be parsed. It returns when there is memory for that.
 func (s *Server) readDocument(rq *Request, limit int) *api.Problem {
 	p := s.readBody(rq, limit)
 	if bytes.HasPrefix(rq.body.b, []byte(byteOrderMark)) && !rq.has(RawBody) {
 		rq.body.b = slices.Delete(rq.body.b, 0, len(byteOrderMark))
 	}
+	isForwardedUnread := rq.route.Where == Replica && rq.local == nil
+	if p != nil || isForwardedUnread {
+		return p
+	}
+	rq.parsing, p = s.admitDocument(rq.Caller, rq.body.b, rq.Deadline)
 	return p
 }
 

@@ -132,6 +132,7 @@ func (rq *Request) checkVerb() *api.Problem {
 
 // dispatch finds the group of a request that has passed the checks, reads its body, and calls its handler.
 func (s *Server) dispatch(rq *Request) *api.Problem {
+	defer func() { rq.parsing.release() }() // some handlers read their document themselves
 	where := rq.route.Where
 	if where != AnyNode {
 		if p := rq.CheckGroup(); p != nil {
@@ -150,14 +151,6 @@ func (s *Server) dispatch(rq *Request) *api.Problem {
 		if p := s.readDocument(rq, limit); p != nil {
 			return p
 		}
-	}
-	isForwardedUnread := where == Replica && rq.local == nil
-	if rq.body != nil && !isForwardedUnread {
-		var p *api.Problem
-		if rq.parsing, p = s.admitDocument(rq.Caller, rq.body.b, rq.Deadline); p != nil {
-			return p
-		}
-		defer rq.parsing.release()
 	}
 	if rq.has(Fresh) {
 		_ = rq.SyncCatalogBriefly()
