@@ -248,7 +248,8 @@ func (c *Cluster) connect(ctx context.Context, cfg Config) (err error) {
 // allJoined waits until the first node knows all others, because a group can only be created on
 // nodes that the cluster knows.
 func (c *Cluster) allJoined(ctx context.Context) error {
-	first, err := c.NewClient(client.Config{Servers: c.servers[:1], DialPatience: -1})
+	// A cluster that is about to be restored would refuse the original's token.
+	first, err := client.New(client.Config{Servers: c.servers[:1], TLS: c.tls, DialPatience: -1})
 	if err != nil {
 		return err
 	}

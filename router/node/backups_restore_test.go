@@ -302,7 +302,7 @@ func testRestoredGroupUsesItsClustersAuthentication(t *testing.T) {
 	}
 	awaits(t, "the group follows the catalog of its cluster", func() bool {
 		status, _, _ := now.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(`{"procedure": "balance", "params": {"id": "a"}}`))
-		return status == 200 && now.Follows("bank").KeyRetentionMillis == 86_400_000
+		return status == 200 && now.Follows("bank").KeyRetentionMillis == 72*3_600_000 // the restore has kept that setting
 	})
 }
 

@@ -50,13 +50,13 @@ func orFail[T any](value T, err error) func(*eventGroup) T {
 // restoreCluster moves the group and the catalog to a new cluster through a backup, and resumes that.
 func (g *eventGroup) restoreCluster() {
 	ctx := g.t.Context()
-	connect := func(m *member) *client.Client {
-		cl := orFail(client.New(client.Config{Servers: []string{m.cfg.HTTP}, Token: g.admin, Timeout: wait.Patience}))(g)
+	connect := func(m *member, token string) *client.Client {
+		cl := orFail(client.New(client.Config{Servers: []string{m.cfg.HTTP}, Token: token, Timeout: wait.Patience}))(g)
 		g.t.Cleanup(cl.Close)
 		return cl
 	}
 	place := orFail(backups.New(backups.Config{Place: g.t.TempDir()}))(g)
-	w := orFail(clusterbackup.Open(ctx, clusterbackup.Config{Source: oneGroup{connect(g.far), g.name}, Place: place}))(g)
+	w := orFail(clusterbackup.Open(ctx, clusterbackup.Config{Source: oneGroup{connect(g.far, g.admin), g.name}, Place: place}))(g)
 	defer w.Close()
 	p := orFail(w.Save(ctx))(g)
 	set := orFail(clusterbackup.Find(ctx, place))(g)
@@ -65,10 +65,11 @@ func (g *eventGroup) restoreCluster() {
 	self, _ := os.Executable()
 	nodes := cluster(g.t, 2, 0, func(cfg *node.Config) { cfg.Keeper, cfg.Deployed = []string{self, "keep"}, cfg.Name == "n1" })
 	g.m, g.far = nodes[0], nodes[1]
-	cl := connect(g.m)
+	cl := connect(g.m, "") // the new cluster doesn't know the admin yet
 	orFail(cl.ContinueRestore(ctx, api.RestoreStep{Point: string(p.Encode())}))(g)
 	for _, t := range catalog.RestoredTables() {
 		if t.Name == "tasks" {
+			cl = connect(g.m, g.admin)
 			orFail(cl.RequireCallers(ctx, true))(g)
 			share, _ := p.Group(g.name)
 			recording, done := clusterbackup.Produce(func(w io.Writer) error { return set.Record(ctx, share, "", w) })

@@ -126,7 +126,7 @@ func checkDigestOfStalledBody(c, other fileClient, path string) {
 		c.t.Fatal(err)
 	}
 	defer conn.Close()
-	fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: lockstep\r\n%s\r\nContent-Encoding: gzip\r\nContent-Length: %d\r\nRepr-Digest: %s\r\n\r\n%s",
+	fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: localhost\r\n%s\r\nContent-Encoding: gzip\r\nContent-Length: %d\r\nRepr-Digest: %s\r\n\r\n%s",
 		bankFiles+path, key, len(packed), digestOfFile(content), packed[:len(packed)-1000])
 	awaits(c.t, "the first piece", func() bool { return len(other.uploads("prefix="+path).Uploads) == 1 })
 	rest := fmt.Sprintf("Content-Range: bytes %d-%d/%d", filePiece, 2*filePiece-1, 2*filePiece)

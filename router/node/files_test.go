@@ -78,7 +78,7 @@ func (c fileClient) breakOff(path, start string, headers ...string) reply {
 		c.t.Fatal(err)
 	}
 	defer conn.Close()
-	_, err = fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: lockstep\r\n%s\r\n\r\n%s", bankFiles+path, strings.Join(headers, "\r\n"), start)
+	_, err = fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: localhost\r\n%s\r\n\r\n%s", bankFiles+path, strings.Join(headers, "\r\n"), start)
 	if err = cmp.Or(err, conn.(*net.TCPConn).CloseWrite()); err != nil {
 		c.t.Fatal(err)
 	}

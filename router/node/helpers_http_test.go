@@ -41,7 +41,8 @@ func roundTrip(ctx context.Context, c *http.Client, method, url string, body io.
 // A request that has one of the two parameters stays as it is.
 func consentToHarm(rq *http.Request) {
 	query := rq.URL.Query()
-	if query.Has("drops") || query.Has("breaks") {
+	isFile := strings.Contains(rq.URL.Path, "/files/") // its path may end like that of a schema
+	if isFile || query.Has("drops") || query.Has("breaks") {
 		return
 	}
 	switch {
