@@ -243,9 +243,9 @@ procedures:
 	bob := m.expecter(m.grant(token, "bob", "later"))
 	bob("POST", "/v1/groups/old/transactions", `{"procedure": "act"}`, 403, why, "language version 5")
 	bob("GET", "/v1/groups/old/files/a", "", 403, why)
-	admin("PUT", "/v1/groups/g/schema", procedures+"\ntopics: {news: {}}\ntables: {t: {key: [id], columns: {id: {type: int}}}}", 200)
+	admin("PUT", "/v1/groups/g/schema", procedures+"\ntopics: {news: {}, notes: {}, wiped: {}}\ntables: {t: {key: [id], columns: {id: {type: int}}}}", 200)
 	admin("PUT", "/v1/roles/clerk", "{role: clerk, group: g, read: [t]}", 200)
-	admin("PUT", "/v1/groups/g/schema", procedures+"\ntopics: {news: {}}", 200)
+	admin("PUT", "/v1/groups/g/schema", procedures+"\ntopics: {news: {}, notes: {}, wiped: {}}", 200)
 	ann("GET", "/v1/groups/g/topics/news?follow=false", "", 403, "rules of its role clerk permit nothing")
 
 	admin("POST", "/v1/groups/g/timers/pause", "", 200)
