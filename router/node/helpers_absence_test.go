@@ -150,8 +150,10 @@ func (a *absence) forgetPrimaries() {
 
 // forgetPrimariesOf hands a group back and forth until it remembers no present primary. Not each term leaves a record.
 func (a *absence) forgetPrimariesOf(group string) {
+	// An outvoted copy may have reached later epochs than the group, because its tasks have used some too.
+	const outvotedLead = 10
 	present := a.n3.Reigns(group)
-	for a.n3.Reigns(group)[0].Epoch <= present[len(present)-1].Epoch+1 {
+	for a.n3.Reigns(group)[0].Epoch <= present[len(present)-1].Epoch+outvotedLead {
 		a.n2.takeOver(group)
 		a.n3.takeOver(group)
 	}
