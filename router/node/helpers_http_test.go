@@ -45,10 +45,12 @@ func consentToHarm(rq *http.Request) {
 	if isFile || query.Has("drops") || query.Has("breaks") {
 		return
 	}
-	switch {
-	case rq.Method == http.MethodPut && strings.HasSuffix(rq.URL.Path, "/schema"):
+	_, inGroup, _ := strings.Cut(strings.TrimPrefix(rq.URL.Path, "/v1/groups/"), "/")
+	switch rq.Method + " " + inGroup {
+	case "PUT schema":
 		query.Set("drops", "allow")
-	case rq.Method != http.MethodPost || !strings.HasSuffix(rq.URL.Path, "/schema/restore"):
+	case "POST schema/restore":
+	default:
 		return
 	}
 	query.Set("breaks", "allow")
