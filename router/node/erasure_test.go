@@ -304,7 +304,8 @@ func testErasureAcrossARecovery(t *testing.T) {
 	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n2"}`)
 	n1.until("n2 votes again", func(g api.GroupStatus) bool { return len(g.Partitions) == 2 && g.Partitions[1].Votes })
 	n2.crash()
-	n1.rebuild("bank") // the catalog now names another log as the source
+	n1.rebuild("bank")                   // the catalog now names another log as the source
+	p.must("POST", "/timers/resume", "") // old messages stay while a recovery's pause lasts
 	n2.start()
 	p.passFilesHour()
 	p.finish()
