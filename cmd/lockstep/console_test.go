@@ -193,6 +193,7 @@ func gate(t *testing.T, node string) (address string) {
 			w.WriteHeader(http.StatusUnauthorized)
 			_, _ = w.Write([]byte(`{"title": "Who are you?", "status": 401, "code": "unauthenticated", "detail": "a token is needed"}`))
 		default:
+			r.Header.Del("Authorization") // the node would refuse a token that isn't its own
 			forward.ServeHTTP(w, r)
 		}
 	})
