@@ -41,7 +41,9 @@ func applyUpTo(t *testing.T, server, token, dir string, changes int64, ends bool
 	var seen atomic.Int64
 	proxy := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.URL.Query().Get("dry_run") == "true" || seen.Add(1) != changes+1 {
-			r.Header.Set("Authorization", "Bearer "+token)
+			if token != "" {
+				r.Header.Set("Authorization", "Bearer "+token)
+			}
 			node.ServeHTTP(w, r)
 			return
 		}
@@ -142,7 +144,7 @@ func TestSlowARightThatMovesIsNeverInBothRoles(t *testing.T) {
 	}
 	for steps := range int64(4) {
 		must(t, "apply", folder("order", "approve"), "--yes", "--server", server)
-		_ = applyUpTo(t, server, "unused", folder("approve", "order"), steps, true)
+		_ = applyUpTo(t, server, "", folder("approve", "order"), steps, true)
 		roles := must(t, "role", "list", "-o", "json", "--server", server)
 		if strings.Count(roles, `"approve"`) > 1 || strings.Count(roles, `"order"`) > 1 || strings.Count(roles, `"log"`) != 2 {
 			t.Errorf("after step %d: %s", steps, roles)
