@@ -16,11 +16,13 @@ const (
   bookings: {key: [day, user], columns: {day: {type: int}, user: {type: string}}}`
 	// visit signs as the user only if that is a member.
 	memberProcedures = `  visit:
+    parts: true
     params: {id: int}
     steps:
       - scan: {table: members, count: true, as: count}
       - upsert: {table: signed, row: {id: params.id, claimed: "'uma'", seen: "count > 0 ? caller.user : 'no member'"}}
   book:
+    parts: true
     params: {day: int, user: string}
     steps:
       - scan: {table: bookings, prefix: [params.day], count: true, as: count}
