@@ -61,3 +61,34 @@ func makeUsedIDs(t testing.TB) *primary {
 	}
 	return c.primary
 }
+
+// An opt-out deletes stored hashes. The next entries must not find them, even if they come in the same call.
+func TestAnOptOutDoesNotDependOnCommits(t *testing.T) {
+	c := &courier{primary: newPrimary(t, 72, 0)}
+	defer c.close()
+	settings := func(version uint64, forgets bool) []byte {
+		return entry.Encode(&entry.Settings{TimeMillis: c.now, Version: version, KeyRetentionMillis: entry.MinKeyRetentionMillis, ForgetsIDs: forgets})
+	}
+	c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatSafety}))
+	c.schema("topics: {mail: {}}", nil)
+	c.order(settings(1, false))
+	send := topic.Append("mail", []topic.Draft{{ID: "m1", Value: []byte("1")}})
+	c.operate(send)
+	for range 3 {
+		c.order(entry.Encode(&entry.Tick{TimeMillis: c.now, ClockMillis: c.Position().ClockMillis, Millis: 2 * entry.MinKeyRetentionMillis}))
+	}
+	c.operate(program.NewOperation("topic.housekeep", []string{"mail"}).Own())
+	if o := c.operate(send); o.Code != topic.CodeIDUsed {
+		t.Fatalf("before the opt-out: %+v", o)
+	}
+	c.checkpoint()
+
+	item := entry.Item{ID: entry.ID{Key: "again"}, Proc: int32(send.Proc), Params: send.Params, Source: send.Source}
+	again := entry.AppendBatch(nil, &entry.Batch{Origin: c.origin(), TimeMillis: c.now, SchemaVersion: c.Compiled().Version, Items: []entry.Item{item}})
+	done := c.applied(
+		entry.Raw{Index: c.index + 1, Cmd: settings(2, true)}, entry.Raw{Index: c.index + 2, Cmd: settings(3, false)}, entry.Raw{Index: c.index + 3, Cmd: again},
+	)
+	if o := done[len(done)-1].Replies[0].Outcome; !o.Committed {
+		t.Errorf("after the opt-out: %s: %s", o.Code, o.Message)
+	}
+}
