@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Client, Group } from "lockstep-client";
+import { Client } from "lockstep-client";
+import { drizzle } from "lockstep-client/drizzle";
 import { mock, problem, sendJson } from "./support.mjs";
 
 const sqlCalls = {
@@ -38,9 +39,17 @@ test("a call's own preference doesn't replace typed expressions", async (t) => {
   assert.equal(await preferenceOf(t, { typedExpressions: true }, call), "order=written, expressions=typed");
 });
 
-test("a group tells whether it has typed expressions", () => {
-  const groupWith = (options) => new Client({ servers: "127.0.0.1:1", ...options }).group("g");
-  assert.equal(Group.hasTypedExpressions(groupWith({})), false);
-  assert.equal(Group.hasTypedExpressions(groupWith({ typedExpressions: true })), true);
-  assert.throws(() => groupWith({ typedExpressions: "false" }), /must be true or false/);
+test("Drizzle asks for typed expressions without the option", async (t) => {
+  for (const call of [
+    (group) => drizzle(group).all("select 1").execute(),
+    (group) => drizzle(group).run("delete from t").execute(),
+    (group) => drizzle(group).transaction((tx) => tx.run("delete from t")),
+  ]) {
+    const unwrapped = (group) => call(group).catch((error) => Promise.reject(error.cause ?? error));
+    assert.match(await preferenceOf(t, {}, unwrapped), /expressions=typed/, `${call}`);
+  }
+});
+
+test("the option typedExpressions is a boolean", () => {
+  assert.throws(() => new Client({ servers: "127.0.0.1:1", typedExpressions: "false" }), /must be true or false/);
 });
