@@ -25,8 +25,8 @@ var releasedProgram = flag.String("release", "", "the last released `program` in
 // offlineCommands send nothing to a cluster, and neither do their subcommands. debug level uses
 // only the debugging port of a node on its own machine.
 var offlineCommands = []string{
-	"backup key", "cert", "completion", "context", "debug level", "dev", "help", "init", "policy check", "policy test",
-	"schema diff", "schema editor", "schema fmt", "schema test", "serve", "version",
+	"backup key", "cert", "completion", "context", "debug level", "dev", "group for", "help", "init", "policy check",
+	"policy test", "schema diff", "schema editor", "schema fmt", "schema test", "serve", "version",
 }
 
 // The last released command line works against a cluster in the newest format. make released-commands runs this test.
