@@ -80,7 +80,8 @@ func (s *Server) admitDocument(caller *callers.Token, document []byte, deadline 
 	ctx, cancel := context.WithDeadline(s.ctx, deadline)
 	defer cancel()
 	if gate.free.Acquire(ctx, bytes) != nil {
-		return nil, &api.Problem{Code: "overloaded", Detail: "this node had no memory to read the document before the deadline, because it was reading other large ones: " +
+		return nil, &api.Problem{Code: "overloaded", Detail: "this node had no memory to read the document before the deadline, " +
+			"because it was reading other large ones: " +
 			"send it again, send smaller ones, or try another node"}
 	}
 	free := sync.OnceFunc(func() { gate.free.Release(bytes) })

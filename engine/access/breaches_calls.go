@@ -209,7 +209,8 @@ func (c permittedCall) skippedConditions() (all []Breach) {
 		}
 		if missing := c.missingTest(callee); missing != "" {
 			advice := c.insteadOfWildcard() + "give the call " + missing + `, or when: "true" if that is intended`
-			all = append(all, c.breach(cause{kind: skipsWhen, callee: callee.Name}, "it calls "+callee.Name+" without the when that ", " has for that procedure; "+advice))
+			all = append(all, c.breach(cause{kind: skipsWhen, callee: callee.Name},
+				"it calls "+callee.Name+" without the when that ", " has for that procedure; "+advice))
 		}
 	}
 	return all

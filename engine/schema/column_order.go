@@ -32,7 +32,8 @@ func ReorderedTables(old, next *Schema, doc *Document) (list []Dependant) {
 		places = slices.DeleteFunc(places, func(place int) bool { return place < 0 })
 		if !slices.IsSorted(places) {
 			place := "tables." + is.Name + ".columns"
-			detail := fmt.Sprintf("%s: they change places, so SQL's * and an INSERT without a list get other columns; keep the order %s", place, strings.Join(before, ", "))
+			detail := fmt.Sprintf("%s: they change places, so SQL's * and an INSERT without a list get other columns; keep the order %s",
+				place, strings.Join(before, ", "))
 			list = append(list, Dependant{Kind: OnCallers, Name: place, Detail: detail})
 		}
 	}

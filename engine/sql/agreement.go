@@ -18,7 +18,8 @@ type disagreement string
 const (
 	inGroup disagreement = "%.60s differs between the rows of a group, so its value would be arbitrary: " +
 		"add it or the key of its table to GROUP BY, or choose a value, as with min(%.60[1]s)"
-	inScalar disagreement = "a subquery stands for one value, but its rows differ in %.60s: narrow its condition, choose a row with order by … limit 1, or compare with in"
+	inScalar disagreement = "a subquery stands for one value, but its rows differ in %.60s: " +
+		"narrow its condition, choose a row with order by … limit 1, or compare with in"
 )
 
 // requireAgreement adds that aggregate to HAVING for each column. The other uses of a column keep its collation and affinity.

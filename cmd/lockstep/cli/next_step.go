@@ -98,9 +98,12 @@ var nextSteps = map[string][]string{
 	"diverged":               {"To compare the copies: lockstep verify GROUP"},
 	"held":                   {"To see what holds the group: lockstep status"},
 	"behind":                 {"To accept an older answer, add --consistency local", seeCopies},
-	"outcome_unknown":        {"To get the outcome, within a day send the same transaction again and add --id ID", "It may have taken effect: check that before you run the command again. " + seeStatus},
-	"deadline_exceeded":      {allowTime, sendAgain},
-	"disk_full":              {"To see which disk is full: lockstep status"},
+	"outcome_unknown": {
+		"To get the outcome, within a day send the same transaction again and add --id ID",
+		"It may have taken effect: check that before you run the command again. " + seeStatus,
+	},
+	"deadline_exceeded": {allowTime, sendAgain},
+	"disk_full":         {"To see which disk is full: lockstep status"},
 }
 
 var (

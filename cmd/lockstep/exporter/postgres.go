@@ -104,7 +104,8 @@ func (p *postgres) check(t *Table, cells []cell) {
 		}
 		if why != "" && !x.mayFail {
 			x.mayFail = true
-			p.lose(fmt.Sprintf("table %s, %s: %s for %s in PostgreSQL; the dump then loads all rows without it, and says so", t.Name, t.place(cells, x.columns[0]), why, x.what))
+			p.lose(fmt.Sprintf("table %s, %s: %s for %s in PostgreSQL; the dump then loads all rows without it, and says so",
+				t.Name, t.place(cells, x.columns[0]), why, x.what))
 		}
 	}
 }

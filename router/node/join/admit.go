@@ -35,7 +35,8 @@ func (jn *Joiner) AnswerJoin(ctx context.Context, from uint64, raw []byte) ([]by
 	}
 	sys := jn.Replicas.System()
 	if sys == nil && jn.Peers.Cluster().IsZero() {
-		return nil, errors.New("this node belongs to no cluster either; to create one, run lockstep cluster init at one node, or start each node with --bootstrap too")
+		return nil, errors.New("this node belongs to no cluster either; " +
+			"to create one, run lockstep cluster init at one node, or start each node with --bootstrap too")
 	}
 	if sys == nil {
 		return nil, errors.New("this member is starting")

@@ -128,7 +128,8 @@ func restoreHint(ctx context.Context, cl *client.Client, group string, r *dropsR
 // historyHint explains how to get data back that the group doesn't keep.
 func historyHint(ctx context.Context, cl *client.Client, group string, r *dropsRefused) string {
 	if r.Dropping.LogFromStart {
-		return fmt.Sprintf("To get it back, as long as the log reaches back to the group's beginning: lockstep group fork %s@%d %s-before --with-history", group, r.Dropping.Revision, group)
+		return fmt.Sprintf("To get it back, as long as the log reaches back to the group's beginning: lockstep group fork %s@%d %s-before --with-history",
+			group, r.Dropping.Revision, group)
 	}
 	const compacted = "The log no longer reaches back to the group's beginning"
 	ctx, cancel := context.WithTimeout(ctx, listBackupsTimeout)
@@ -162,7 +163,8 @@ func historyHint(ctx context.Context, cl *client.Client, group string, r *dropsR
 		}
 		return fmt.Sprintf("%s. To restore it from the last backup, at %s%s: lockstep restore '%s/%s' --group %s-before%s", compacted, b.Time.Format(time.RFC3339), at, b.Place, b.Name, group, key)
 	}
-	return fmt.Sprintf("%s, and there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork %s %s-before --with-history", compacted, group, group)
+	return fmt.Sprintf("%s, and there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork %s %s-before --with-history",
+		compacted, group, group)
 }
 
 const listBackupsTimeout = 10 * time.Second

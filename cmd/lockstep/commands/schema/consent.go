@@ -37,7 +37,8 @@ func (f consentFlag) Set(text string) error {
 }
 
 func breaksFlag(c *cobra.Command, o *client.SchemaOptions) {
-	c.Flags().Var(consentFlag{&o.AllowBreaks, &o.RefuseBreaks}, "breaks", "what to do if the change breaks callers, roles, delayed calls, consumers or readers of the feed")
+	c.Flags().Var(consentFlag{&o.AllowBreaks, &o.RefuseBreaks}, "breaks",
+		"what to do if the change breaks callers, roles, delayed calls, consumers or readers of the feed")
 }
 
 func consentFlags(c *cobra.Command, o *client.SchemaOptions) {

@@ -363,7 +363,8 @@ func (r *importRun) readingFlags(c *cobra.Command) {
 	f.IntVar(&r.reading.FirstYear, "first-year", 0, "years with two digits are in the hundred years from this `YEAR` on")
 	f.StringVar(&r.reading.Totals, "totals", "", "what to do with rows that are the total of others: `skip|keep` (default: reject them)")
 	f.StringVar(&r.reading.Hidden, "hidden", "", "what to do with a sheet's hidden rows: `skip|keep` (default: reject them)")
-	f.StringVar(&r.reading.Merged, "merged", "", "give the value of merged cells to each of them, or only to the first: `fill|first` (default: fill text downwards)")
+	f.StringVar(&r.reading.Merged, "merged", "",
+		"give the value of merged cells to each of them, or only to the first: `fill|first` (default: fill text downwards)")
 	f.BoolVar(&r.reading.WholeInput, "whole-input", false, "a pipe is complete, although its last line has no end")
 	f.BoolVar(&r.reading.Raw, "raw", false, "keep the ' that export puts before text that looks like a formula")
 }

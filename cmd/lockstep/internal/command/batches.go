@@ -20,7 +20,8 @@ const runLogEvery = 10 * time.Second
 // Unrepeated is the error of a command that has left rows alone because its run had finished. A job that is meant
 // to repeat must not take that for success. waiting says which rows a new run would find.
 func Unrepeated(finished *client.OverProgress, waiting string) error {
-	return fmt.Errorf("nothing was changed: run %d finished at %s, and %s\nAdd --again to start a new run, which also takes the rows that the last one has handled",
+	return fmt.Errorf("nothing was changed: run %d finished at %s, and %s\n"+
+		"Add --again to start a new run, which also takes the rows that the last one has handled",
 		finished.Run, finished.Time.Format(time.RFC3339), waiting)
 }
 
