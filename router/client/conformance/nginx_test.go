@@ -45,7 +45,7 @@ const (
 	smallLimit = "client_max_body_size 100k;"
 )
 
-// startNginx returns the address of an nginx that has its default settings, except for more.
+// startNginx returns the address of an nginx that has its default settings, except for the header Host and more.
 func startNginx(t *testing.T, more string, upstreams ...string) string {
 	if _, err := exec.LookPath("nginx"); err != nil {
 		t.Skip("this machine has no nginx (apt-get install nginx)")
@@ -58,6 +58,7 @@ func startNginx(t *testing.T, more string, upstreams ...string) string {
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		more += fmt.Sprintf("%s_temp_path %[1]s;", kind)
 	}
+	more += "proxy_set_header Host $http_host;" // an open node refuses a name that it doesn't know
 	config := fmt.Sprintf(`daemon off; master_process off; pid pid; error_log errors; events {}
 		http { access_log off; %s upstream nodes { server %s; } server { listen %s; location / { proxy_pass http://nodes; } } }`,
 		more, strings.Join(upstreams, "; server "), addr)
@@ -243,7 +244,7 @@ func TestCommandsBehindNginx(t *testing.T) {
 // The console's first read of each stream breaks off, and must fail.
 func TestTheConsoleBehindNginx(t *testing.T) {
 	c := startCluster(t, clusterOptions{Group: "g", Schema: notesSchema})
-	proxy := startNginx(t, smallLimit+`proxy_set_header Host $http_host; proxy_set_header Accept-Encoding "";`, dyingNode(t, c.Nodes[0].HTTP)) // which must see lines
+	proxy := startNginx(t, smallLimit+`proxy_set_header Accept-Encoding "";`, dyingNode(t, c.Nodes[0].HTTP)) // which must see lines
 	var calls strings.Builder
 	for n := range 200 {
 		fmt.Fprintf(&calls, `{"procedure":"note","params":{"id":%d,"text":""}}`+"\n", n)

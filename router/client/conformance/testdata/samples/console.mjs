@@ -10,6 +10,6 @@ for (const type of JSON.parse(process.argv[2])) {
   }
   for (const sample of type.Samples) {
     const typed = type.Name === "json" ? sample : String(JSON.parse(sample));
-    console.log(write({ procedure: "put", params: { id: id++, [`a_${type.Name}`]: readTyped(type.Name, typed) } }));
+    console.log(write({ procedure: "put", params: { id: id++, [`a_${type.Name}`]: readTyped({ type: type.Name }, typed) } }));
   }
 }
