@@ -45,7 +45,8 @@ func TestSQLWritesTakeEffectOnce(t *testing.T) {
 	nodes[0].answers("", "GET", path+"/changes?follow=false&from=1&tables=accounts", "", 200, `"id":"pay"`, `"balance":70`)
 
 	// A default can have the id that the router gives, although a statement reads it before the commit.
-	nodes[0].must("PUT", path+"/schema", `tables: {accounts: {key: [id], columns: {id: {type: string}, owner: {type: string}, balance: {type: int}, by: {type: string, default: tx.id}}}}`)
+	nodes[0].must("PUT", path+"/schema", `tables: {accounts: {key: [id], columns: {id: {type: string}, owner: {type: string}, balance: {type: int}, `+
+		`by: {type: string, default: tx.id, from: old.owner}}}}`)
 	text := nodes[0].must("POST", path+"/execute", statements("", "insert into accounts (id, owner, balance) values ('c', '', 0)", "select \"by\" from accounts where id = 'c'"))
 	wantParts(t, text, `[[`+strings.TrimSuffix(fieldIn(text, "id"), `"`)+`/1"]]`)
 }
