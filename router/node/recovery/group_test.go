@@ -14,7 +14,7 @@ import (
 )
 
 func TestRecoverNeedsTheTokenOfTheCurrentPlan(t *testing.T) {
-	peer := &survivor{Open: true, Shard: 7, Replica: 2, Applied: 5, LastIndex: 5}
+	peer := &survivor{Open: true, Shard: 7, Replica: 2, Applied: 5, LastIndex: 5, SkipsNumbers: true}
 	rp := New(Deps{Self: nodetest.Process(t), Peers: peer, Catalog: readOnlyCatalog{}})
 	plan, err := rp.RecoveryPlan(t.Context(), "bank")
 	if err != nil || plan.Node != "n2" {
@@ -35,9 +35,27 @@ func TestRecoverNeedsTheTokenOfTheCurrentPlan(t *testing.T) {
 	}
 }
 
+func TestASourceOfAnEarlierReleaseNeedsKeepSequences(t *testing.T) {
+	older := &survivor{Open: true, Shard: 7, Replica: 2, Applied: 5, LastIndex: 5}
+	rp := New(Deps{Self: nodetest.Process(t), Peers: older, Catalog: readOnlyCatalog{}})
+	plan, err := rp.RecoveryPlan(t.Context(), "bank")
+	if err != nil {
+		t.Fatal(err)
+	}
+	order := api.RecoveryOrder{Token: plan.Token}
+	var p *api.Problem
+	if _, err := rp.Recover(t.Context(), "bank", order); !errors.As(err, &p) || p.Code != "invalid" {
+		t.Errorf("without the choice: got %v, want a refusal", err)
+	}
+	order.KeepSequences = true
+	if _, err := rp.Recover(t.Context(), "bank", order); !errors.Is(err, errReadOnly) {
+		t.Errorf("with it: got %v, want a write to the catalog", err)
+	}
+}
+
 // The plan's replica id means another replica once a failover or another recovery has rebuilt the group.
 func TestARecoveryKeepsToTheCatalogOfItsPlan(t *testing.T) {
-	race := &rebuiltMeanwhile{survivor: survivor{Open: true, Shard: 7, Replica: 2, Applied: 5, LastIndex: 5}}
+	race := &rebuiltMeanwhile{survivor: survivor{Open: true, Shard: 7, Replica: 2, Applied: 5, LastIndex: 5, SkipsNumbers: true}}
 	rp := New(Deps{Self: nodetest.Process(t), Peers: race, Catalog: race})
 	plan, err := rp.RecoveryPlan(t.Context(), "bank")
 	if err != nil {
