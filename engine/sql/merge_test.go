@@ -83,7 +83,7 @@ func drawReport(r *rand.Rand) string {
 	condition := func() string {
 		return one("1|1|status = 'paid'|status like 'o%'|items is null|items > 1|s.items <= '2'|items < 2.5|items between -1 and 3|items <> 2|" +
 			"items not between 0 and 1|2 > items|total > 5|total <= 9.75|total < '10.255'|placed >= '2026-02-01'|placed < date('2026-03-01')|" +
-			"placed > '2026-01-20 01:35'|placed <= '2026-03'|date(placed) <> '2026-01-09'|weight > 0.3|customer in (3, 4, 9)|customer > 5|s.id >= 100|s.id < 300|s.id > customer * 10|items > null|items < 'x'|items > ?1|total < ?1|" +
+			"placed > '2026-01-20 01:35'|placed <= '2026-03'|date(placed) <> '2026-01-09'|weight > 0.3|customer in (3, 4, 9)|customer > 5|s.id >= 100|s.id < 300|s.id > customer * 10|items > null|items < x'78'|items > ?1|total < ?1|" +
 			"(customer = 3 or s.id < 200)|exists (select 1 from customers where id = items)")
 	}
 	from, keys := "sales s", "status|status collate nocase|customer|items|items % 2|total|strftime('%m', placed)|customer, status|s.id|"+
@@ -129,6 +129,7 @@ func TestMergedRowsGiveTheSameResults(t *testing.T) {
 		}
 		answered++
 	}
+	t.Log(answered, "statements have a result")
 	if answered < *mergeSeeds*9/10 {
 		t.Errorf("only %d statements have a result", answered)
 	}
