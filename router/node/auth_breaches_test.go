@@ -1,8 +1,10 @@
 package node_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/engine"
 )
@@ -74,8 +76,11 @@ func TestARoleMustHoldInTheSchemaThatIsComing(t *testing.T) {
 	m.writeNotes(1500)
 	halted.Store(true)
 	coming := notes(slowCheck, "by_text: {columns: [text]}") + "\nprocedures: {show: {body: 'get notes[1]'}}"
+	// The request lasts until its deadline, which must leave time for the rehearsal on any machine.
+	timeout := 500 * time.Millisecond
 	awaits(t, "the change has begun", func() bool {
-		m.putSchema(t, "?timeout=0.5", coming)
+		m.putSchema(t, fmt.Sprint("?timeout=", timeout.Seconds()), coming)
+		timeout = min(2*timeout, 30*time.Second)
 		return m.isBuilding()
 	})
 	const role = "{role: member, group: notes, read: [{table: notes, when: row.id > 1}], call: ['*']}"
