@@ -63,10 +63,27 @@ func (rq *Request) action(name, target string) api.Action {
 // record records a request, executes it, and records the result. If the catalog has no majority,
 // the request still runs and is recorded later.
 func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Problem {
-	if !s.audited(rq) {
-		return do(rq)
+	if s.audited(rq) {
+		return s.recordAudited(rq, do)
 	}
-	return s.recordAudited(rq, do)
+	p := do(rq)
+	if rq.OverrulesPolicy {
+		s.recordOverruling(rq, p)
+	}
+	return p
+}
+
+// overruled ends the target of a request that overrules the policies.
+const overruled = " --overrule-policy"
+
+// recordOverruling records a request that only its flag brings into the audit log. p is its problem.
+func (s *Server) recordOverruling(rq *Request, p *api.Problem) {
+	a := rq.action(strings.ToLower(string(rq.HTTP.Method()))+" "+rq.route.Name, strings.TrimSpace(cmp.Or(rq.About, rq.Arg)+overruled))
+	a.Status = rq.HTTP.Response.StatusCode()
+	if p != nil {
+		a.Status, a.Detail = p.Status(), truncateDetail(p.Detail)
+	}
+	s.cfg.Audit.End(a)
 }
 
 // recordAudited is apart from record, because its 5 KiB of stack would stay with every waiting request.
@@ -95,6 +112,9 @@ func (s *Server) recordAudited(rq *Request, do func(*Request) *api.Problem) *api
 	}
 	if rq.About != "" {
 		a.Target = callers.Redact(rq.About)
+	}
+	if rq.OverrulesPolicy {
+		a.Target = strings.TrimSpace(a.Target + overruled)
 	}
 	// A forwarded request has the other node's refusal in its body.
 	switch refused := a.Status/100 == 4 || p != nil && p.NotApplied() || p == nil && a.Status/100 == 5 && isRefusal(rq.HTTP.Response.Body()); {

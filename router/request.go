@@ -41,6 +41,9 @@ type Request struct {
 	Group, Arg, SubArg string
 	// About replaces Arg in the audit log, if the handler sets it.
 	About string
+	// OverrulesPolicy is set by the handler of a request with overrule_policy. The audit log then records it, even if
+	// the cluster doesn't know its callers.
+	OverrulesPolicy bool
 
 	Start    time.Time
 	Deadline time.Time

@@ -15,6 +15,8 @@ type GroupSpec struct {
 	Copies   int               `json:"copies,omitempty"`
 	Labels   map[string]string `json:"labels,omitempty"`
 	Settings map[string]any    `json:"settings,omitempty"`
+	// OverrulePolicy admits nodes that the policy for copy excludes. It never admits one without room.
+	OverrulePolicy bool `json:"overrule_policy,omitempty"`
 }
 
 // GroupStatus is one group as this node sees it.
@@ -150,6 +152,8 @@ type PartitionSpec struct {
 	From string `json:"from,omitempty"`
 	// Kind is KindData or KindStandby. It defaults to that of the replaced replica, or else to KindData.
 	Kind string `json:"kind,omitempty"`
+	// OverrulePolicy is as in GroupSpec.
+	OverrulePolicy bool `json:"overrule_policy,omitempty"`
 }
 
 // PartitionChange gives a replica its vote (KindData) or takes it (KindStandby).

@@ -284,6 +284,8 @@ type Group struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Settings are the group's settings, such as last_copy and replace_after.
 	Settings map[string]any `json:"settings,omitempty"`
+	// OverrulePolicy admits nodes that the policy for copy excludes. The audit log records it.
+	OverrulePolicy bool `json:"overrule_policy,omitempty"`
 }
 
 // decode decodes the body of an answer into v.

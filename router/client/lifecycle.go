@@ -14,6 +14,8 @@ type Partition struct {
 	Replaces string `json:"replaces,omitempty"` // the node whose copy of the group it replaces
 	From     string `json:"from,omitempty"`     // the group whose copy on this node it replaces
 	Kind     string `json:"kind,omitempty"`     // standby for a copy without a vote
+	// OverrulePolicy admits a node that the policy for copy excludes. The audit log records it.
+	OverrulePolicy bool `json:"overrule_policy,omitempty"`
 }
 
 // Partitions returns the server's list of a group's copies.

@@ -43,7 +43,7 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 	adm.Monitor.AskSilent(cat)
 	created := spec
 	created.Settings = SettingsOfNewGroup(cat, spec)
-	nodes, err := adm.ChooseNodes(cat, created)
+	nodes, err := adm.ChooseNodes(cat, created, 0)
 	if err != nil {
 		return api.GroupStatus{}, false, err
 	}
@@ -97,7 +97,8 @@ func CheckSpec(spec api.GroupSpec) error {
 }
 
 // ChooseNodes returns the nodes for a new group's replicas. It refuses a spec that this cluster can't meet.
-func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec) ([]catalog.Node, error) {
+// bytes is the expected size of a replica.
+func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec, bytes int64) ([]catalog.Node, error) {
 	if err := checkSettingsFormat(cat, spec.Name, spec.Settings); err != nil {
 		return nil, prefixPointers(err, "/settings")
 	}

@@ -102,5 +102,5 @@ type Exporter interface {
 
 // Admin is implemented by admin.Admin.
 type Admin interface {
-	ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec) ([]catalog.Node, error)
+	ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec, bytes int64) ([]catalog.Node, error)
 }

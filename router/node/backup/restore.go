@@ -154,7 +154,7 @@ func (bk *Manager) mayRestore(ctx context.Context, spec *api.RestoreSpec) ([]cat
 		return nil, &api.Problem{Code: "disk_full", Group: spec.Name, Detail: fmt.Sprintf("the recording has %d bytes, and this node's disk has no room for them: make room, or ask another node", spec.Bytes)}
 	}
 	bk.Monitor.AskSilent(cat)
-	return bk.Admin.ChooseNodes(cat, spec.GroupSpec)
+	return bk.Admin.ChooseNodes(cat, spec.GroupSpec, spec.Bytes)
 }
 
 // mismatch is the problem of a recording that leads to other data than the group had.

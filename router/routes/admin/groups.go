@@ -75,6 +75,7 @@ func (h groupHandlers) create(ctx context.Context, rq *router.Request) *api.Prob
 		return p
 	}
 	rq.Group, rq.About = spec.Name, spec.Name
+	rq.OverrulesPolicy = spec.OverrulePolicy
 	status, created, err := h.groups.CreateGroup(ctx, spec)
 	if err != nil {
 		return router.ProblemOf(err)

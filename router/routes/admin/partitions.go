@@ -65,7 +65,7 @@ func (h partitionHandlers) add(ctx context.Context, rq *router.Request) *api.Pro
 	if p := router.DecodeJSON(rq.Body(), &spec); p != nil {
 		return p
 	}
-	rq.About = spec.Node
+	rq.About, rq.OverrulesPolicy = spec.Node, spec.OverrulePolicy
 	switch {
 	case spec.Node == "":
 		return api.Invalid("/node", "name the node that gets the copy")
