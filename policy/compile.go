@@ -71,6 +71,7 @@ type expression struct {
 	*lang.Expr
 	outline lang.Outline
 	survey  lang.Survey
+	logic   *lang.Logic // of a condition; see Forbids
 	at      tree.Cursor
 }
 
@@ -229,7 +230,11 @@ func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, num
 	if len(outline.Reads) == 0 {
 		constant(at, x, number)
 	}
-	return &expression{Expr: x, outline: outline, survey: c.env.Survey(src), at: at}
+	compiled := &expression{Expr: x, outline: outline, survey: c.env.Survey(src), at: at}
+	if !number {
+		compiled.logic = logicOf(c.env, src, scope, compiled)
+	}
+	return compiled
 }
 
 // constant refuses an expression that reads no variable and so can't distinguish candidates.

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +9,11 @@ import (
 
 // The task copy chooses the node for a new copy. Its holder, if it has one, is the node whose copy may move.
 // New groups, drains, automatic moves, explanations and tests all decide here, so they agree.
+
+// zoneLabel is the label that copies spread over, unless their policy names another. Here, a zone is one value of that label.
+const zoneLabel = "zone"
+
+func (p *Policy) spreadLabel() string { return cmp.Or(p.Spread, zoneLabel) }
 
 // crowd breaks ties between nodes for a copy. It is zero for other tasks.
 type crowd struct {
@@ -90,7 +96,7 @@ func (g *Group) forget(n *Node) {
 	if n.Status == Available {
 		g.Available = max(g.Available-1, 0)
 	}
-	zone := n.Labels["zone"]
+	zone := n.Labels[zoneLabel]
 	if g.Zones[zone] > 1 {
 		g.Zones[zone]--
 	} else {
@@ -100,34 +106,34 @@ func (g *Group) forget(n *Node) {
 
 // crowdOf counts the copies around a node. Votes and standbys spread separately: a vote must not leave
 // its zone to standbys, which can't form a majority.
-func (in *Input) crowdOf(n *Node) crowd {
+func (in *Input) crowdOf(n *Node, label string) crowd {
 	c := crowd{onNode: n.Partitions}
-	zone, knowsCopies := n.Labels["zone"], in.moving != nil
+	zone, knowsCopies := n.Labels[label], in.moving != nil
 	for i := range in.Candidates {
 		other := &in.Candidates[i]
 		if other.Partition == nil {
 			continue
 		}
 		knowsCopies = true
-		sameZone := other.Node.Site == n.Site && other.Node.Labels["zone"] == zone
+		sameZone := other.Node.Site == n.Site && other.Node.Labels[label] == zone
 		sameKind := in.moving == nil || (in.moving.Role == RoleStandby) == (other.Partition.Role == RoleStandby)
 		if sameZone && sameKind {
 			c.inZone++
 		}
 	}
-	if !knowsCopies { // a test may give only the counts
+	if !knowsCopies && label == zoneLabel { // a test may give only the counts
 		c.inZone = in.Group.Zones[zone]
 	}
 	return c
 }
 
 // winsTie says why a node is better for a copy than another with the same score, or returns "".
-func (j *judged) winsTie(other *judged) string {
+func (j *judged) winsTie(other *judged, label string) string {
 	switch {
 	case j.score != other.score:
 		return ""
 	case j.crowd.inZone < other.crowd.inZone:
-		return j.Node.Name + " is in the zone with the fewest copies of the group"
+		return j.Node.Name + " is in the " + label + " with the fewest copies of the group"
 	case j.crowd.onNode < other.crowd.onNode:
 		return j.Node.Name + " has the fewest copies"
 	}
@@ -163,6 +169,7 @@ func (c *choosing) improveCopy() {
 // gainOfMove returns what improves if a copy moves, and says so. No such move crowds a zone. One without a higher
 // score spreads the group over more zones, or evens out two nodes. Neither can undo the other, so these moves end.
 func (c *choosing) gainOfMove(from, to *judged) (gain Gain, why string) {
+	label := c.policy.spreadLabel()
 	score := rounded(to.score - from.score)
 	zone := from.crowd.inZone - to.crowd.inZone
 	copies := from.crowd.onNode - to.crowd.onNode
@@ -171,11 +178,11 @@ func (c *choosing) gainOfMove(from, to *judged) (gain Gain, why string) {
 	case score < 0, score == 0 && zone < 0:
 		return Gain{}, ""
 	case zone < 0:
-		return Gain{}, scores + ", but its zone has more copies of the group, and only require may crowd a zone"
+		return Gain{}, fmt.Sprintf("%s, but its %s has more copies of the group, and only require may crowd a %[2]s", scores, label)
 	case score > 0 && score >= c.policy.Margin:
 		return Gain{Score: score, Zone: zone, Copies: copies}, scores
 	case zone > 0:
-		return Gain{Zone: zone, Copies: copies}, fmt.Sprintf("the zone of %s has fewer copies of the group than that of %s", to.Node.Name, from.Node.Name)
+		return Gain{Zone: zone, Copies: copies}, fmt.Sprintf("the %s of %s has fewer copies of the group than that of %s", label, to.Node.Name, from.Node.Name)
 	case zone == 0 && copies > 0:
 		return Gain{Copies: copies}, fmt.Sprintf("%s has %d copies more than %s", from.Node.Name, copies+1, to.Node.Name)
 	case score > 0:

@@ -260,8 +260,8 @@ func (p *Policy) isBest(j *judged, ranked []*judged) string {
 		return "it fails on " + j.Node.Name + ", but no other node is better"
 	case len(ranked) == 1:
 		return j.Node.Name + " alone may hold it"
-	case ranked[0] == j && j.winsTie(ranked[1]) != "":
-		return j.winsTie(ranked[1])
+	case ranked[0] == j && j.winsTie(ranked[1], p.spreadLabel()) != "":
+		return j.winsTie(ranked[1], p.spreadLabel())
 	case len(p.prefer) == 0:
 		return j.Node.Name + " may hold it, and nothing is preferred"
 	case ranked[0] == j && ranked[1].score < j.score:

@@ -20,6 +20,7 @@ type Document struct {
 	Groups   string // an expression; empty: all groups
 	Require  []string
 	Prefer   []Preference
+	Spread   string // the label of nodes that copies spread over; empty: zone
 	Hold     time.Duration
 	Margin   float64
 	Priority int
@@ -38,7 +39,7 @@ type Preference struct {
 }
 
 // optionalFields is in the order in which errors list the fields.
-var optionalFields = []string{"groups", "require", "prefer", "hold", "margin", "priority", "count", "schedule", "enabled"}
+var optionalFields = []string{"groups", "require", "prefer", "spread", "hold", "margin", "priority", "count", "schedule", "enabled"}
 
 // Parse reads a policy document in YAML or JSON. If the document is nil, there is at least one
 // problem. Every problem names its position. Compiler.Compile checks the expressions.
@@ -80,6 +81,9 @@ func readDocument(top tree.Cursor, task func(tree.Cursor) string) *Document {
 			d.Prefer = append(d.Prefer, readPreference(e))
 		}
 	}
+	if f := top.Field("spread"); f.Here() {
+		d.Spread = readSpread(f, d.Task)
+	}
 	if f := top.Field("hold"); f.Here() {
 		d.Hold = readSpan(f, MaxHold)
 	}
@@ -101,6 +105,18 @@ func readDocument(top tree.Cursor, task func(tree.Cursor) string) *Document {
 		d.Enabled = f.Flag()
 	}
 	return d
+}
+
+func readSpread(f tree.Cursor, task string) string {
+	label, ok := f.Text()
+	switch {
+	case !ok:
+	case task != TaskCopy:
+		f.Fail(tree.Invalid, "only copies are spread: write it in a policy for the task copy")
+	case len(label) > MaxNameBytes || !plainName(label, "-_./") || strings.HasPrefix(label, "node.labels."):
+		f.Fail(tree.Invalid, "the name of one label is wanted, such as host")
+	}
+	return label
 }
 
 // manyHolders reports whether any task that matches a pattern may have several holders.
@@ -250,6 +266,7 @@ type document struct {
 	Groups   string       `json:"groups,omitempty"`
 	Require  []string     `json:"require,omitempty"`
 	Prefer   []preference `json:"prefer,omitempty"`
+	Spread   string       `json:"spread,omitempty"`
 	Hold     string       `json:"hold"`
 	Margin   float64      `json:"margin"`
 	Priority int          `json:"priority"`
@@ -266,7 +283,7 @@ type preference struct {
 // MarshalJSON writes the whole document with its defaults. Equal policies have equal text, however
 // they were written. Parse can read it.
 func (d *Document) MarshalJSON() ([]byte, error) {
-	out := document{Name: d.Name, Task: d.Task, Groups: d.Groups, Require: d.Require, Hold: d.Hold.String(),
+	out := document{Name: d.Name, Task: d.Task, Groups: d.Groups, Require: d.Require, Spread: d.Spread, Hold: d.Hold.String(),
 		Margin: d.Margin, Priority: d.Priority, Count: d.Count, Schedule: d.Schedule, Enabled: d.Enabled}
 	for _, p := range d.Prefer {
 		out.Prefer = append(out.Prefer, preference(p))

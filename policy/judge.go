@@ -53,7 +53,7 @@ func (p *Policy) judge(in *Input, explain bool) []judged {
 		j.excluded = p.exclusion(in, j.Candidate)
 		j.spared = (in.Task.Name == TaskBackup || in.Task.Name == TaskVerify) && j.Partition != nil && j.Partition.Role == RolePrimary
 		if in.Task.Name == TaskCopy {
-			j.crowd = in.crowdOf(&j.Node)
+			j.crowd = in.crowdOf(&j.Node, p.spreadLabel())
 		}
 		if j.eligible() || explain {
 			p.evaluate(in, j, &f, explain)

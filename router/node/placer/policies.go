@@ -108,6 +108,9 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 	if p.ComparesVersions() && pl.Catalog.ClusterFormat() < engine.FormatTenants {
 		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so version() needs", engine.FormatTenants)}
 	}
+	if p.Spread != "" && pl.Catalog.ClusterFormat() < engine.FormatSafety {
+		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so spread needs", engine.FormatSafety)}
+	}
 	result.Warnings = slices.Concat(result.Warnings, pl.warningsInCluster(cat, p))
 	row, there := cat.Policy(put.Name)
 	if mistakes := p.Mistakes(row.Document); mistakes != nil {
