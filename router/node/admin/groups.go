@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/clusterbackup"
@@ -310,10 +311,11 @@ func (adm *Admin) progressOf(cat *catalog.Catalog, group string) (r catalog.Prog
 }
 
 // saveProgress stores a group's revision and epoch before it is deleted, so that a new group with
-// its name starts after them.
+// its name starts after them. It also stores the time, from which the group's backups expire.
 func (adm *Admin) saveProgress(ctx context.Context, group string) error {
 	cat := adm.Catalog.Current()
-	if _, ok := cat.Group(group); !ok {
+	g, ok := cat.Group(group)
+	if !ok {
 		return nil // DeleteGroup reports the unknown group
 	}
 	r := adm.progressOf(cat, group)
@@ -327,6 +329,12 @@ func (adm *Admin) saveProgress(ctx context.Context, group string) error {
 	}
 	steps := append(raise("revision", "revision_known"), raise("epoch", "epoch_known")...)
 	params := map[string]any{"revision": catalog.RevisionCounter + group, "revision_at": r.Revision, "epoch": catalog.EpochCounter + group, "epoch_at": r.Epoch}
+	if cat.Format >= engine.FormatSafety {
+		params["now"] = adm.Self.Clock.Now().UnixMilli()
+		for _, shard := range g.Logs() {
+			steps = append(steps, step{"upsert": step{"table": "counters", "row": step{"name": "'" + catalog.DeletedCounter(shard) + "'", "next": "params.now"}}})
+		}
+	}
 	doc, err := json.Marshal(map[string]any{"steps": steps, "params": params})
 	if err != nil {
 		return err

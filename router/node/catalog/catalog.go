@@ -2,6 +2,7 @@ package catalog
 
 import (
 	_ "embed"
+	"time"
 
 	"lockstep/txlog"
 )
@@ -65,5 +66,7 @@ type Catalog struct {
 	RemovedData map[RemovedData]RemovedDataState
 
 	reached map[string]Progress // by the names of deleted groups; see names.go
-	marks   map[string]uint64   // by the names of groups; see StandbyMark
+	// deletedAt has the values of DeletedCounter, by shard.
+	deletedAt map[uint64]time.Time
+	marks     map[string]uint64 // by the names of groups; see StandbyMark
 }

@@ -59,6 +59,8 @@ type Config struct {
 	// Keep limits the number of a group's states, and MaxAge their age. Zero means no limit.
 	Keep   int
 	MaxAge time.Duration
+	// DeletedAt returns when a log's group was deleted. If it is nil or returns zero, the log's last backup stays for ever.
+	DeletedAt func(group string, shard uint64) time.Time
 	// Interval is the time between two calls of Round; 0: a second.
 	Interval time.Duration
 	// Check is the time between two readings of the backup; 0: never.
