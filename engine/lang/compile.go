@@ -54,6 +54,7 @@ type compiler struct {
 	misses    bool // see Expr.MissesDecimals
 	nulls     bool // see Expr.ComparesLookedUpNulls
 	calls     []*defined
+	repeated  []repeatedDraw
 	extended  bool // it has met a decimal or a date
 
 	foldVersion uint32 // see Expr

@@ -99,6 +99,7 @@ func (c *compiler) comprehension(e ast.Expr) (node, *Problem) {
 	if p != nil {
 		return node{}, p
 	}
+	c.noteRepeatedDraws(comp)
 	body.over, body.slot = over.eval, slot
 	n := node{cost: over.cost + 1, typ: c.typeOf(e)}
 	switch x.macro {

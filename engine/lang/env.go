@@ -228,7 +228,7 @@ func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) 
 	}
 	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals, nulls: c.nulls,
 		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, misses: c.misses, calls: c.calls,
-		hints: c.env.version >= ApplicationsVersion, foldVersion: c.foldVersion, reading: c.scope.reading}, nil
+		hints: c.env.version >= ApplicationsVersion, foldVersion: c.foldVersion, reading: c.scope.reading, repeated: c.repeated}, nil
 }
 
 // check runs the library's type checker.
@@ -279,7 +279,8 @@ type Expr struct {
 
 	foldVersion uint32 // the language version, if it calls fold; otherwise 0
 
-	reading reading
+	reading  reading
+	repeated []repeatedDraw
 
 	lit         bool
 	val         value.Value

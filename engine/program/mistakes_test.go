@@ -24,19 +24,24 @@ func TestOnlyTheMistakesThatAChangeAddsAreNew(t *testing.T) {
 		from, to     uint32
 		added, kept  int
 	}{
-		"another procedure changes":      {table + " a" + misspelt, table + " a" + misspelt + " b" + open, before, before, 0, 1},
-		"the mistake is copied":          {table + " a" + misspelt, table + " a" + misspelt + " b" + misspelt, before, before, 1, 1},
-		"one_of loses a compared value":  {table + " a" + open, strings.Replace(table, ", open", "", 1) + " a" + open, safe, safe, 1, 0},
-		"the switch keeps none":          {table + " a" + misspelt, table + " a" + misspelt, before, safe, 1, 0},
-		"a total would be silently cut":  {table, table + " a" + total, before, before, 1, 0},
-		"a total would begin to abort":   {table + " a" + total, table + " a" + total, before, safe, 1, 0},
-		"a new total aborts if it's cut": {table, table + " a" + total, safe, safe, 0, 0},
-		"all rows would share a token":   {table, withToken, before, before, 1, 0},
-		"existing rows have no tx.id":    {table, strings.Replace(withToken, "uuid(0)", "id", 1), safe, safe, 1, 0},
-		"all rounds would share an id":   {table, table + ` a: {body: "each n in [1, 2]: emit e value tx.uuid(0)"}`, safe, safe, 1, 0},
-		"each round has its own id":      {table, table + ` a: {body: "each n, i in [1, 2]: emit e value tx.uuid(i)"}`, safe, safe, 0, 0},
-		"the rounds refer to one id":     {table, table + ` a: {body: "each n in [1, 2]: emit e value tx.uuid(0)\nreturn tx.uuid(0)"}`, safe, safe, 0, 0},
-		"each row gets its own token":    {table, withToken, before, safe, 0, 0},
+		"another procedure changes":       {table + " a" + misspelt, table + " a" + misspelt + " b" + open, before, before, 0, 1},
+		"the mistake is copied":           {table + " a" + misspelt, table + " a" + misspelt + " b" + misspelt, before, before, 1, 1},
+		"one_of loses a compared value":   {table + " a" + open, strings.Replace(table, ", open", "", 1) + " a" + open, safe, safe, 1, 0},
+		"the switch keeps none":           {table + " a" + misspelt, table + " a" + misspelt, before, safe, 1, 0},
+		"a total would be silently cut":   {table, table + " a" + total, before, before, 1, 0},
+		"a total would begin to abort":    {table + " a" + total, table + " a" + total, before, safe, 1, 0},
+		"a new total aborts if it's cut":  {table, table + " a" + total, safe, safe, 0, 0},
+		"all rows would share a token":    {table, withToken, before, before, 1, 0},
+		"existing rows have no tx.id":     {table, strings.Replace(withToken, "uuid(0)", "id", 1), safe, safe, 1, 0},
+		"all rounds would share an id":    {table, table + ` a: {body: "each n in [1, 2]: emit e value tx.uuid(0)"}`, safe, safe, 1, 0},
+		"each round has its own id":       {table, table + ` a: {body: "each n, i in [1, 2]: emit e value tx.uuid(i)"}`, safe, safe, 0, 0},
+		"the rounds refer to one id":      {table, table + ` a: {body: "each n in [1, 2]: emit e value tx.uuid(0)\nreturn tx.uuid(0)"}`, safe, safe, 0, 0},
+		"all elements would share an id":  {table, table + ` a: {body: "return [1, 2].map(n, tx.uuid( 0 ))"}`, safe, safe, 1, 0},
+		"a filter would keep all or none": {table, table + ` a: {body: "return [1, 2].filter(n, tx.random(1 + 1) < 0.5)"}`, safe, safe, 1, 0},
+		"inner lists would be equal":      {table, table + ` a: {body: "return [1, 2].map(n, [1, 2].map(i, tx.uuid(i)))"}`, safe, safe, 1, 0},
+		"each element has its own id":     {table, table + ` a: {body: "return [1, 2].map(n, [0, 1].map(i, tx.uuid(2 * n + i)))"}`, safe, safe, 0, 0},
+		"the elements refer to one id":    {table, table + ` a: {body: "return [tx.uuid(0)] + [1, 2].map(n, tx.uuid(0))"}`, safe, safe, 0, 0},
+		"each row gets its own token":     {table, withToken, before, safe, 0, 0},
 	} {
 		build := func(old *program.Compiled, src string, language uint32) *program.Compiled {
 			s := newStory(t)

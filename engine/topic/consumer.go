@@ -168,8 +168,14 @@ func (cfg *Config) fillDefaults() {
 	}
 }
 
-// expectConfig aborts unless a consumer has the settings in the argument was.
+// expectConfig aborts unless a consumer has the settings in the argument was. An empty one means that there is no consumer.
 func (l *log) expectConfig(name string, args arguments) error {
+	if args.get("was").Str() == "" {
+		if l.consumer(name) != nil {
+			return abort(CodeChanged, "consumer %s exists already; read its settings", name)
+		}
+		return nil
+	}
 	var was Config
 	if err := args.decode("was", &was); err != nil {
 		return err

@@ -71,6 +71,13 @@ func ChangeConsumer(ref Ref, was, cfg Config, from From) program.Typed {
 		recordValue(&cfg), value.OfBool(from.End), value.OfUint(from.Revision), value.OfBool(from.Start), recordValue(&was))
 }
 
+// CreateConsumer is PutConsumer for a consumer that doesn't exist yet. Otherwise it aborts with CodeChanged. It needs format 10.
+func CreateConsumer(ref Ref, cfg Config, from From) program.Typed {
+	targets := []string{ref.Topic, ref.Consumer, cfg.DeadLetters}
+	return program.NewOperation(opReconfigure, targets,
+		recordValue(&cfg), value.OfBool(from.End), value.OfUint(from.Revision), value.OfBool(from.Start), value.OfBytes(""))
+}
+
 // DeleteConsumer returns the operation that deletes a consumer.
 func DeleteConsumer(ref Ref) program.Typed { return ref.operation(opRemove) }
 

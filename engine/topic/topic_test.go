@@ -185,6 +185,15 @@ func TestAChangeNeedsTheSettingsThatWereRead(t *testing.T) {
 	same(t, "dead letters", g.status().DeadLetters, "failed")
 }
 
+func TestOnlyTheFirstOfTwoCreatesAConsumer(t *testing.T) {
+	g := newGroup(t, "jobs: {}, failed: {}")
+	g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: engine.FormatSafety}))
+	create := func(cfg topic.Config) string { return g.try(topic.CreateConsumer(worker, cfg, topic.From{})).Code }
+	same(t, "the first", create(topic.Config{DeadLetters: "failed"}), "")
+	same(t, "the second", create(topic.Config{LeaseMillis: 5000}), topic.CodeChanged)
+	same(t, "dead letters", g.status().DeadLetters, "failed")
+}
+
 func TestPutRefusesAnotherPosition(t *testing.T) {
 	g := newGroup(t, "jobs: {}")
 	put := func(from topic.From) string { return g.try(topic.PutConsumer(worker, topic.Config{}, from)).Code }
