@@ -141,7 +141,7 @@ func (m *Machine) stepErasures(s *erase.State) (cost uint64, err error) {
 	if s.Sweep == nil || p.holdsSweep(s.Sweep) || p.err != nil {
 		return 0, p.err
 	}
-	done, cost, err := m.sweepStep(s.Sweep)
+	done, cost, err := m.sweepStep(s.Sweep, m.format)
 	if done {
 		s.EndSweep(m.revision)
 		// The feed keeps the record of its earliest revision. That must not have the earlier items of this entry.

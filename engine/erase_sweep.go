@@ -53,9 +53,13 @@ func (m *Machine) newSweep(through erase.Point, stripped []erase.DeadColumns) (*
 }
 
 // sweepStep continues a sweep within the limits of a backfill. The present item must not have written rows.
-func (m *Machine) sweepStep(progress *erase.Sweep) (done bool, cost uint64, err error) {
+// The stages are those of a format.
+func (m *Machine) sweepStep(progress *erase.Sweep, format uint32) (done bool, cost uint64, err error) {
 	s := &sweeper{progress, m, overlayRecords{&m.executor}, budget{rows: backfillRows, bytes: backfillBytes, cost: backfillCost}}
 	stages := []func() (done bool, err error){s.stripRows, s.clearRuns, s.clearStatements, s.clearRunMarks, s.clearConsumers, s.clearRest}
+	if format >= FormatSafety {
+		stages = append(stages, s.clearCalls)
+	}
 	for s.Stage < len(stages) && s.left.some() {
 		ended, err := stages[s.Stage]()
 		if err != nil {
@@ -80,7 +84,7 @@ func (m *Machine) sweepAll() error {
 		return err
 	}
 	err = m.inPieces(func() (bool, error) {
-		done, _, err := m.sweepStep(progress)
+		done, _, err := m.sweepStep(progress, NewestFormat)
 		return done, err
 	})
 	if err != nil {
@@ -257,6 +261,18 @@ func (s *sweeper) clearRest() (bool, error) {
 		w.ForgetDetails(s.Through.NowMillis, erasedText)
 		return nil
 	})
+}
+
+// clearCalls clears the last errors of delayed calls, because those may quote rows. The cursor is an id.
+func (s *sweeper) clearCalls() (done bool, err error) {
+	mayPass := func(id string, stored []byte) bool { return s.pass([]byte(id), stored) }
+	err = s.m.updateTimers(func(w *timer.Writer) error {
+		var changed int
+		changed, done = w.ForgetErrors(string(s.Cursor), s.Through.Revision, erasedText, mayPass)
+		s.left.cost -= changed * entryPutCost
+		return nil
+	})
+	return done, err
 }
 
 // clearViolations removes the rows from the results of schema changes. Their places and counts stay.
