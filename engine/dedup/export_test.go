@@ -22,6 +22,9 @@ func SetPacking(t *testing.T, sliceOutcomes int, hashMask uint64) {
 	packing.sliceOutcomes, packing.hashMask = sliceOutcomes, idHash(hashMask)
 }
 
+// ShrinkUsed makes a run of 32 used ids until the test ends.
+func ShrinkUsed(t *testing.T) { shrinkUsed(t, usedFilterKeys) }
+
 // Stored is a keyspace.Store.
 type Stored struct{ *store.Store }
 

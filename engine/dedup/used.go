@@ -45,6 +45,9 @@ func (u *Used) Load(store keyspace.Reader, outcomes *Outcomes) (err error) {
 // isChosen reports whether a caller chose an id.
 func isChosen(id entry.ID) bool { return id.Key != "" && !entry.IsGenerated(id.Key) }
 
+// count returns the number of ids, with those since the last Fill.
+func (u *Used) count() int64 { return u.stored.idsWith(u.tail) }
+
 func (u *Used) sumOf(id entry.ID) idSum {
 	u.id = keyspace.AppendID(u.id[:0], id)
 	return u.hasher.sumOf(u.id)
@@ -55,7 +58,7 @@ func (u *Used) Add(id entry.ID, salt uint64) {
 	if !isChosen(id) {
 		return
 	}
-	if u.filter.ids == 0 {
+	if u.count() == 0 {
 		u.stored.salt = salt
 		u.filter.reset(u.stored)
 	}
@@ -116,7 +119,7 @@ func (u *Used) Fill(b keyspace.Batch) (err error) {
 		keyspace.DeletePrefix(b, []byte{keyspace.Used})
 		u.cleared = false
 	}
-	if u.filter.ids == u.stored.ids {
+	if u.count() == u.stored.ids {
 		return nil
 	}
 	m := merger{usedState: &u.stored, store: u.store, batch: b}

@@ -128,14 +128,16 @@ func (f *usedFilter) warm(r keyspace.Reader, s *usedState, buf *[]byte) error {
 			f.warming, f.nextPage = cold, 0
 		}
 		for ; f.nextPage < runPages(cold.level); f.nextPage++ {
-			if budget--; budget < 0 {
+			if budget == 0 {
 				return nil
 			}
+			budget--
 			page, err := readPage(r, cold.page(f.nextPage), buf)
 			if err != nil {
 				return err
 			}
-			if f.learn(cold, page); f.isFull {
+			f.learn(cold, page)
+			if f.isFull {
 				return nil
 			}
 		}
@@ -148,7 +150,8 @@ func (f *usedFilter) learn(cold run, page []byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for sum := range sumsOf(page) {
-		if f.addTo(&f.earlier, sum, cold.first, cold.last()); f.isFull {
+		f.addTo(&f.earlier, sum, cold.first, cold.last())
+		if f.isFull {
 			return
 		}
 	}

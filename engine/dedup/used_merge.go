@@ -18,7 +18,7 @@ type merger struct {
 
 // add stores the new end of a tail, and does the work that is due with each full page. It returns what remains of the tail.
 func (m *merger) add(tail []byte) ([]byte, error) {
-	ids := m.merged(0)*paging.pageSums + int64(len(tail)/sumBytes)
+	ids := m.idsWith(tail)
 	firstChanged := m.pages()
 	for m.pages() < ids/paging.pageSums {
 		m.ids = (m.pages() + 1) * paging.pageSums

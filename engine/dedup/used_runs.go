@@ -100,6 +100,11 @@ func (s *usedState) merged(level int) int64 {
 	return max(s.pages()-lag(level), 0) / size * size
 }
 
+// idsWith returns the number of ids in the runs and a tail.
+func (s *usedState) idsWith(tail []byte) int64 {
+	return s.merged(0)*paging.pageSums + int64(len(tail)/sumBytes)
+}
+
 // runs visits the runs that have all sums outside the tail, newest first.
 func (s *usedState) runs() iter.Seq[run] {
 	return func(yield func(run) bool) {
