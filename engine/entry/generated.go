@@ -41,20 +41,23 @@ func cutRandomStem(key string) (rest string, ok bool) {
 	if rest, ok := strings.CutPrefix(key, "receive-"); ok { // the further tries of a receive that waits
 		return cutDigits(rest, 64, hexDigits)
 	}
-	rest, ok = cutDigits(key, 12, hexDigits) // a node that forwards a request
-	if !ok || !strings.HasPrefix(rest, "-") {
+	const nodeDigits = 12 // a node that forwards a request
+	if len(key) <= nodeDigits || key[nodeDigits] != '-' || !consistsOf(key[:nodeDigits], hexDigits) {
 		return "", false
 	}
-	return cutDigits(rest[1:], 16, hexDigits)
+	return cutDigits(key[nodeDigits+1:], 16, hexDigits)
 }
 
 // cutTimedStem reads "c-", the Unix time in ten digits, a dash and 16 random characters.
 func cutTimedStem(key string) (seconds, rest string, ok bool) {
 	const timeDigits, randomDigits = 10, 16
 	timed, hasPrefix := strings.CutPrefix(key, "c-")
+	if !hasPrefix {
+		return "", "", false
+	}
 	rest, hasTime := cutDigits(timed, timeDigits, decimalDigits)
 	rest, hasDash := strings.CutPrefix(rest, "-")
-	if !hasPrefix || !hasTime || !hasDash {
+	if !hasTime || !hasDash {
 		return "", "", false
 	}
 	rest, ok = cutDigits(rest, randomDigits, base64Digits)
