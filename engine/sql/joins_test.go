@@ -13,6 +13,44 @@ import (
 	"lockstep/engine/value"
 )
 
+// joinJudge compares the rows of queries with SQLite's, in an early language and in the newest.
+type joinJudge struct {
+	t                *testing.T
+	early, newest    *group
+	db               *sqlite3.Conn
+	queries, refused int
+}
+
+func newJoinJudge(t *testing.T, tables []*tradeTable, indexed bool) *joinJudge {
+	db := must(sqlite3.Open(":memory:"))
+	t.Cleanup(func() { must(0, db.Close()) })
+	must(0, db.Exec(strings.Join(tradeScript(tables, indexed), ";")))
+	return &joinJudge{t: t, early: earlyTradeGroup(t, tables, indexed), newest: tradeGroup(t, tables, indexed), db: db}
+}
+
+// check lets the newest language refuse a query that orders text beside a number.
+func (j *joinJudge) check(text string, o Options) {
+	j.queries++
+	want := slices.Sorted(slices.Values(plainRows(j.db, text)))
+	for _, g := range []*group{j.early, j.newest} {
+		got, _, err := g.query(&Request{Text: text}, o)
+		if g == j.newest && err != nil && strings.Contains(err.Error(), " is text, and ") {
+			j.refused++
+			continue
+		}
+		slices.Sort(got)
+		if err != nil || !slices.Equal(got, want) {
+			j.t.Errorf("%s: %d rows and %v, want %d (newest language: %v)", text, len(got), err, len(want), g == j.newest)
+		}
+	}
+}
+
+func (j *joinJudge) wantMostAccepted() {
+	if 2*j.refused > j.queries {
+		j.t.Errorf("the newest language has refused %d of %d queries", j.refused, j.queries)
+	}
+}
+
 func TestRandomJoinsGiveTheRowsOfSQLite(t *testing.T) {
 	var tables []*tradeTable
 	for name, count := range []int{30, 12, 20} {
@@ -22,13 +60,11 @@ func TestRandomJoinsGiveTheRowsOfSQLite(t *testing.T) {
 		table.links = []string{"k, s"}
 		tables = append(tables, table)
 	}
-	g, db := earlyTradeGroup(t, tables, true), must(sqlite3.Open(":memory:"))
-	defer db.Close()
-	must(0, db.Exec(strings.Join(tradeScript(tables, true), ";")))
+	j := newJoinJudge(t, tables, true)
 	// The caller sees a part of b, which is all that SQLite has.
-	n, _ := g.view.Compiled().Table("b").Column("n")
+	n, _ := j.early.view.Compiled().Table("b").Column("n")
 	narrow := seeing("b", func(row value.Value) (bool, error) { return row.Field(n).Int() != 4, nil })
-	must(0, db.Exec("delete from b where n = 4"))
+	must(0, j.db.Exec("delete from b where n = 4"))
 
 	rng := rand.New(rand.NewPCG(1, 2))
 	pick := func(list ...string) string { return list[rng.IntN(len(list))] }
@@ -44,12 +80,9 @@ func TestRandomJoinsGiveTheRowsOfSQLite(t *testing.T) {
 	for range 150 {
 		text := fmt.Sprintf("select a.id, b.id, c.id, %s from a %s %s where %s", column("a", "b", "c"), join("b", "a"), join("c", "a", "b"),
 			pick("true", condition("a", "b", "c"), pick("", "not")+" exists (select 1 from c d where "+column("d")+" = a.n and "+condition("a", "d")+")"))
-		got, want := g.lines(text, narrow), plainRows(db, text)
-		slices.Sort(got)
-		if slices.Sort(want); !slices.Equal(got, want) {
-			t.Errorf("%s: %d rows, want %d", text, len(got), len(want))
-		}
+		j.check(text, narrow)
 	}
+	j.wantMostAccepted()
 }
 
 func TestImpliedConditionsChangeNoResult(t *testing.T) {
@@ -59,9 +92,7 @@ func TestImpliedConditionsChangeNoResult(t *testing.T) {
 			return []any{i, i * (name + 3) % 7, float64(i%6) / 2, fmt.Sprintf("%0*d", 1+i%2, i%4)}
 		}))
 	}
-	g, db := earlyTradeGroup(t, tables, false), must(sqlite3.Open(":memory:"))
-	defer db.Close()
-	must(0, db.Exec(strings.Join(tradeScript(tables, false), ";")))
+	j := newJoinJudge(t, tables, false)
 	rng := rand.New(rand.NewPCG(5, 6))
 	pick := func(list ...string) string { return list[rng.IntN(len(list))] }
 	column := func(tables ...string) string { return pick(tables...) + "." + pick("id", "id", "k", "k", "d", "s") }
@@ -75,12 +106,9 @@ func TestImpliedConditionsChangeNoResult(t *testing.T) {
 		text := fmt.Sprintf("select a.id, b.id, c.id from a %s join b on %s = %s %s join %s c on %s %s %s where %s (%s or %s or %s)",
 			pick("", "", "left"), column("a"), shared, pick("", "", "cross", "left", "right", "full"), pick("c", "c", "(select * from c)"),
 			column("c"), pick("=", "=", "=", "<="), shared, pick("", "", "not", "true or"), branch(), branch(), branch())
-		got, want := g.lines(text, Options{}), plainRows(db, text)
-		slices.Sort(got)
-		if slices.Sort(want); !slices.Equal(got, want) {
-			t.Errorf("%s: %d rows, want %d", text, len(got), len(want))
-		}
+		j.check(text, Options{})
 	}
+	j.wantMostAccepted()
 }
 
 func TestTextsThatEqualOneNumberMayDiffer(t *testing.T) {
