@@ -41,7 +41,9 @@ type Workload struct {
 	Reads  bool // some of its requests are reads
 	Across bool // each transaction has parts in two groups
 	SQL    bool // its transactions are SQL statements
-	make   func(cfg *Options) workload
+	// AnyBatch means that a request may have more transactions than Options.Batch. Other workloads size their generators by that.
+	AnyBatch bool
+	make     func(cfg *Options) workload
 }
 
 // Options say how a workload runs. They have no defaults.
@@ -69,9 +71,9 @@ func (w *Workload) MinSize() int {
 // Workloads returns all workloads except certify, which has a run of its own.
 func Workloads() []Workload {
 	all := []Workload{
-		{Name: "transfer", What: "money moved between two accounts", Unit: "accounts", Size: 100_000, Shared: true, make: makeTransfers},
+		{Name: "transfer", What: "money moved between two accounts", Unit: "accounts", Size: 100_000, Shared: true, AnyBatch: true, make: makeTransfers},
 		{Name: "sql", What: "the same as two UPDATE statements", Unit: "accounts", Size: 100_000, Shared: true, SQL: true, make: makeSQLTransfers},
-		{Name: "groups", What: "transfers, spread over several groups", Unit: "accounts", Size: 10_000, Groups: 10, Shared: true, make: makeTransfers},
+		{Name: "groups", What: "transfers, spread over several groups", Unit: "accounts", Size: 10_000, Groups: 10, Shared: true, AnyBatch: true, make: makeTransfers},
 		{Name: "across", What: "money moved from one group to another", Unit: "accounts", Size: 10_000, Groups: 2, Across: true, make: makeAcrossTransfers},
 		{Name: "read", What: "rows read by their keys", Unit: "accounts", Size: 10_000, Shared: true, Reads: true, make: makeRowReads},
 		{Name: "smallbank", What: "SmallBank's six procedures", Unit: "customers", Size: 10_000, make: makeSmallBank},

@@ -82,6 +82,9 @@ func work(t *testing.T, c *cluster.Cluster, w load.Workload) {
 	if w.Reads || w.Across || w.SQL {
 		cfg.Batch = 1
 	}
+	if w.Name == "groups" || w.Name == "jobs" { // with larger batches, and without
+		cfg.UsedIDs = 100
+	}
 	if w.Shared {
 		cfg.Cluster.Group = c.Group
 	}
@@ -108,6 +111,9 @@ func work(t *testing.T, c *cluster.Cluster, w load.Workload) {
 	g := f.All[len(f.All)-1]
 	if g.Pool.Acknowledged() == 0 && !w.Reads {
 		t.Error("no transactions committed")
+	}
+	if f.Done() < cfg.UsedIDs {
+		t.Errorf("%d transactions have committed, but %d ids should be used", f.Done(), cfg.UsedIDs)
 	}
 	if err := spoil(ctx, c, g.Name, table, change); err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func (cfg *ThroughputConfig) useIDs(ctx context.Context, f *workloadRun) error {
 		cfg.Progress(fmt.Sprintf("committing %d transactions before the measurement", cfg.UsedIDs))
 	}
 	batch := cfg.Batch
-	if cfg.Workload == "transfer" { // other workloads make only as many documents at once as they were told
+	if cfg.kind.AnyBatch {
 		batch = usedIDsBatch
 	}
 	for f.Done() < cfg.UsedIDs {
