@@ -86,6 +86,7 @@ func (f *failure) readable() error {
 type guardFS struct {
 	vfs.FS
 	fail *failure
+	disk Disk // may be nil
 }
 
 func (g *guardFS) Unwrap() vfs.FS { return g.FS }
@@ -97,13 +98,18 @@ func (g *guardFS) refused(pause bool) error {
 	if err == nil || !pause {
 		return err
 	}
-	timer := time.NewTimer(failedRetryInterval)
+	g.pause(failedRetryInterval)
+	return err
+}
+
+// pause ends early if the store is closing.
+func (g *guardFS) pause(d time.Duration) {
+	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 	case <-g.fail.closing:
 	}
-	return err
 }
 
 func (g *guardFS) note(op, path string, err error) error {
@@ -231,9 +237,14 @@ func (f *guardFile) change(op string, do func() error) error {
 }
 
 // Write gives up a compaction once the store is closing. Pebble would wait for its end, and it may
-// rewrite hundreds of MiB. Its inputs stay, so the next opening does it again.
+// rewrite hundreds of MiB. Its inputs stay, so the next opening does it again. It also gives up on a
+// full disk, which frees what it has written. Pebble begins again at once, so that takes a pause.
 func (f *guardFile) Write(p []byte) (int, error) {
 	if f.compaction && isClosed(f.fs.fail.closing) {
+		return 0, pebble.ErrCancelledCompaction
+	}
+	if f.compaction && f.fs.disk != nil && f.fs.disk.Full() {
+		f.fs.pause(fullRetryInterval)
 		return 0, pebble.ErrCancelledCompaction
 	}
 	err := f.change("write", func() error { _, err := f.File.Write(p); return err })

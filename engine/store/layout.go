@@ -101,7 +101,7 @@ func (s *Store) openContents(name string, fail *failure, exists bool) (*contents
 	if err := removeLogs(s.opt.FS, dir); err != nil {
 		return nil, err
 	}
-	options := s.pebbleOptions(&guardFS{FS: s.opt.FS, fail: fail}, fail)
+	options := s.pebbleOptions(&guardFS{FS: s.opt.FS, fail: fail, disk: s.opt.Disk}, fail)
 	options.ErrorIfNotExists = exists
 	db, err := pebble.Open(dir, options)
 	if first := fail.err(); first != nil {

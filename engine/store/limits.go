@@ -79,6 +79,8 @@ const (
 	// failedRetryInterval slows down Pebble, which otherwise retries a failed flush in a
 	// busy loop.
 	failedRetryInterval = 50 * time.Millisecond
+	// fullRetryInterval does the same for compactions while the disk is full.
+	fullRetryInterval = time.Second
 
 	// maxRetainedBatchBytes is the largest buffer that a reused batch keeps: enough for
 	// the writes of one log entry.

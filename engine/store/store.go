@@ -48,9 +48,20 @@ type Options struct {
 	// Log receives Pebble's messages; nil means none.
 	Log *slog.Logger
 
+	// Disk, if not nil, helps the store over a full disk.
+	Disk Disk
+
 	// OnFatal is called once, on its own goroutine, after a permanent failure. The caller
 	// should stop accepting requests and close the store. OnFatal may call Close.
 	OnFatal func(error)
+}
+
+// Disk is the guard of the disk that a store is on.
+type Disk interface {
+	// Full reports whether the rest of the disk is needed for flushes. Compactions wait meanwhile.
+	Full() bool
+	// MakeRoom is called after a write has found no space. The write is then tried once more.
+	MakeRoom()
 }
 
 func (o *Options) validate() error {
@@ -70,6 +81,9 @@ func (o *Options) validate() error {
 		o.FS = vfs.NewMem()
 	case o.FS == nil:
 		o.FS = diskFS()
+	}
+	if o.Disk != nil {
+		o.FS = vfs.OnDiskFull(o.FS, o.Disk.MakeRoom)
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
