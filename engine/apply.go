@@ -194,6 +194,10 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	}
 	m.access.prepareJudge(m.compiled, m.env)
 	m.parts.begin()
+	full := m.isFull()
+	if full {
+		g = nil // guesses are not checked against the quota
+	}
 	o, done := m.speculation.adopt(&m.executor, g)
 	if !done {
 		prog, params, ok := m.bind(m.compiled, it)
@@ -207,6 +211,11 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		var err error
 		if o, err = m.attempt(b, it, prog, params, m.nowMillis, wanted); err != nil {
 			return outcome.Reply{}, err
+		}
+		if full {
+			if refused, err := m.undoIfFull(prog); refused || err != nil {
+				return outcome.Reply{Kind: outcome.Held, Outcome: outcome.Outcome{Code: outcome.CodeFull, Message: fullMessage}}, err
+			}
 		}
 		if m.parts.tracked {
 			if r := m.parts.request; r != nil && r.Token != "" && m.opt.Spent != nil {
@@ -231,6 +240,11 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 			}
 		}
 		m.countExpiring(!done && !m.tx.Due.IsNull())
+		if m.quota.limit > 0 {
+			if err := m.countItem(); err != nil {
+				return outcome.Reply{}, err
+			}
+		}
 	}
 	o.Sender = m.access.senderOf(it)
 	m.record(&o)

@@ -247,6 +247,7 @@ func (m *Machine) applyFinish() error {
 		c.discard(m.batch)
 		m.reserveColumns(c)
 	}
+	m.endBuilding(c.phase != PhaseBuilt)
 	m.endChange(c)
 	m.answerStep(e.Origin, true)
 	return nil

@@ -45,9 +45,15 @@ func (m *Machine) applyBackfill() error {
 	if e.Rows > 0 && e.Rows < backfillRows {
 		left.rows = int(e.Rows)
 	}
+	before := m.rows.Mark()
 	stored := m.store.Store // it needn't wait for the previous backfill, which has only rows before the cursor
 	for c.look < len(c.what.Look) && left.some() {
 		if err := (builder{c, &m.executor}).backfillTable(stored, &left); err != nil {
+			return err
+		}
+	}
+	if m.quota.limit > 0 {
+		if err := m.countBackfill(before, left.converted); err != nil {
 			return err
 		}
 	}
@@ -81,7 +87,8 @@ func (m *Machine) awaitBackfill() {
 // budget is the rest of a backfill's limits.
 type budget struct {
 	rows, bytes, cost int
-	waits             bool // for the removal of an expired row
+	waits             bool  // for the removal of an expired row
+	converted         int64 // bytes by which rows have grown
 }
 
 func (b *budget) some() bool { return !b.waits && b.rows > 0 && b.bytes > 0 && b.cost > 0 }
@@ -108,6 +115,7 @@ func (b builder) backfillTable(stored keyspace.Reader, left *budget) error {
 			b.exec.rows.Rewrite(it.Key(), next.stored)
 			b.exec.written += len(it.Key()) + len(next.stored)
 			left.cost -= rowPutCost
+			left.converted += int64(len(next.stored) - len(it.Value()))
 		}
 		v, err := b.checkAndIndex(w, next)
 		if err != nil {

@@ -53,7 +53,9 @@ func (h coordinatorHost) Decide(d participant.Decide) (participant.Decided, erro
 func (h coordinatorHost) Run(part *participant.Prepare) (coordinator.Ran, error) {
 	m := h.m
 	result, abort, err := m.runOwnPart(m.call.entry, part, m.call.NowMillis, m.call.judgedAt)
-	if m.parts.held != "" {
+	if m.overQuota {
+		err = abort // nothing is decided
+	} else if m.parts.held != "" {
 		err = partAbort(outcome.CodeHeld, "%s", m.parts.held) // admit undoes the item
 	}
 	return coordinator.Ran{Revision: m.revision, Result: result, Abort: abort}, err

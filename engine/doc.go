@@ -43,6 +43,7 @@
 //	timer        schedules and delayed calls (timers.go), and the removal of expired rows (expiry.go)
 //	file         files, which are uploaded in pieces (files.go)
 //	erase        erasures, which end all traces of deleted data (erase*.go)
+//	quota        the limit of the group's size, and what it refuses (quota.go)
 //
 // # Several cores
 //

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -33,7 +34,7 @@ type DryRunOptions struct {
 func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 	m, err := v.scratchMachine(o.Judge)
 	if err == nil { // only steps need these
-		err = errors.Join(m.tasks.load(m.store), m.loadFeed())
+		err = errors.Join(m.tasks.load(m.store), m.loadFeed(), m.loadQuota())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("prepare a dry run: %w", err)
@@ -60,6 +61,13 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		return nil, err
 	}
 	d.Held = m.meetsMark(m.nowMillis)
+	full, err := m.exceedsQuota(overlay.Mark{})
+	if err != nil {
+		return nil, err
+	}
+	if full {
+		d.Held = fullMessage
+	}
 	err = d.describe(&m.executor, &end)
 	d.withhold(by, m.compiled)
 	if o.Trace && m.journal.Withheld {

@@ -92,6 +92,7 @@ type Machine struct {
 	// What subjects keep in memory. The executor has that of parts and the coordinator.
 	topics   topicState
 	filesDue int64 // see Position
+	quota    quotaState
 
 	judged Judged
 
@@ -157,6 +158,8 @@ type Position struct {
 	// ClockMillis is the retention clock. TickWaitMillis is how long the primary should wait before it logs an
 	// entry.Tick, or 0 while nothing can expire. Only a Machine's is complete.
 	ClockMillis, TickWaitMillis int64
+	// Quota limits the group's size. Views leave it zero.
+	Quota Quota
 }
 
 func (o *Options) memory() func() int {
@@ -174,7 +177,7 @@ func (m *Machine) Position() Position {
 		Settings: m.settings, KeyRetentionMillis: m.retention.Span(), ForgetsIDs: m.forgetsIDs,
 		Access: m.access.version, AccessPrint: m.access.print, Feed: m.feed.Extent().On, Format: m.format,
 		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(), FilesDueMillis: m.filesDue,
-		ClockMillis: m.retention.Clock(), TickWaitMillis: m.tickWait(),
+		ClockMillis: m.retention.Clock(), TickWaitMillis: m.tickWait(), Quota: m.presentQuota(),
 	}
 }
 

@@ -31,6 +31,7 @@ const (
 	rulePositions  = "a position or version means one state"
 	rulePauses     = "holds and pauses cover everything"
 	ruleOnce       = "a chosen id commits once, however late it comes again"
+	ruleQuota      = "a group counts its size exactly, and doesn't grow once it is full"
 )
 
 // Callers use rows, topics, timers and files on every path, between schema changes, holds, barriers,
@@ -133,7 +134,7 @@ func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 		actions = append(actions, m.bookRoom, m.bookRoom, m.erase)
 	}
 	if format >= engine.FormatSafety {
-		actions = append(actions, m.payOnce, m.payOnce)
+		actions = append(actions, m.payOnce, m.payOnce, m.fillUp)
 	}
 	for m.step = range 500 {
 		before, barrier := m.contents(), m.barrier

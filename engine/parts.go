@@ -128,8 +128,16 @@ func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, no
 	}
 	overhead := e.meter.Used + sourceCost*uint64(len(it.Source))
 	e.prepare(b, it, prog, params, nowMillis)
+	before := e.rows.Mark()
 	result, abort, err = e.runFor(it, prog, judgedAt)
 	e.meter.Used += overhead
+	if abort != nil || err != nil {
+		return result, abort, err
+	}
+	exceeds, err := e.exceedsQuota(before)
+	if exceeds {
+		abort = e.refuseAsFull()
+	}
 	return result, abort, err
 }
 

@@ -23,6 +23,7 @@ var subjects = subjectTable{
 	timerSubject(),
 	fileSubject(),
 	eraseSubject(),
+	quotaSubject(),
 }
 
 // subject is a kind of replicated state that changes through operations. Its row says what it does

@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/schema"
@@ -105,19 +106,20 @@ func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
 	if c.ID != "" {
 		e.parts.timer(c.ID)
 	}
-	return h.settle(end, before), nil
+	return h.settle(end, before, overlay.Mark{}) // the stored call is gone, which makes room for its successor
 }
 
-// settle undoes a call that has aborted or is held.
-func (h timerHost) settle(end timer.Attempt, before savepoint) timer.Attempt {
+// settle undoes a call that has aborted or is held. A full group holds it if the data has grown since a mark.
+func (h timerHost) settle(end timer.Attempt, before savepoint, growsSince overlay.Mark) (timer.Attempt, error) {
 	if end.Abort != nil {
 		h.rollbackTo(before)
 	}
-	if end.Held = h.heldSince(before); end.Held {
+	exceeds, err := h.exceedsQuota(growsSince)
+	if end.Held = h.heldSince(before) || exceeds && end.Abort == nil; end.Held {
 		h.forgetSince(before)
 		h.rollbackTo(before)
 	}
-	return end
+	return end, err
 }
 
 func (h timerHost) RemoveExpired(t *schema.Table, rows int) (int, error) { return h.sweep(t, rows) }

@@ -100,5 +100,8 @@ func (h timerHost) callFor(w *rowWalk, s *program.Schedule, row value.Value, due
 		}
 		w.cost += h.meter.Used
 	}
-	return h.settle(end, before), err
+	if err != nil {
+		return end, err
+	}
+	return h.settle(end, before, before.rows)
 }

@@ -66,6 +66,7 @@ var histories = []history{
 	{"conversions", makeConversions},
 	{"lineages", makeLineages},
 	{"used-ids", makeUsedIDs},
+	{"quota", makeQuota},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

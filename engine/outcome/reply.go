@@ -31,6 +31,7 @@ const (
 	// Held: it met a mark of a transaction across groups. It had no effect and may be ordered
 	// again. The outcome has only CodeHeld and a message. With CodeStale, it is a SQL transaction
 	// whose reads give other rows now. It must be evaluated again, and Step has the key of that read.
+	// With CodeFull, it would add data to a group that has reached its quota, so waiting doesn't help.
 	Held Kind = 7
 	// Fenced: its caller is a former holder of a task. It had no effect, and its id is still free.
 	Fenced Kind = 8
@@ -42,6 +43,7 @@ const (
 const (
 	CodeHeld  = "row_held"
 	CodeStale = "contended"
+	CodeFull  = "group_full"
 )
 
 func (k Kind) hasOutcome() bool { return k == Executed || k == Duplicate || k == Held }
@@ -51,6 +53,9 @@ type Reply struct {
 	Kind    Kind
 	Outcome Outcome // of Executed, Duplicate and Held
 }
+
+// IsFull reports whether the group's quota has refused the item.
+func (v *Reply) IsFull() bool { return v.Kind == Held && v.Outcome.Code == CodeFull }
 
 // AppendReply appends the binary form, in which routers send replies to each other.
 func AppendReply(dst []byte, v *Reply) []byte {

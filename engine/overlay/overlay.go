@@ -189,6 +189,11 @@ func (o *Overlay) Entry(key []byte) ([]byte, error) {
 	if o.fork != nil {
 		return o.lookupInBase(key)
 	}
+	return o.storedEntry(key)
+}
+
+// storedEntry is Entry without the changes since the last commit.
+func (o *Overlay) storedEntry(key []byte) ([]byte, error) {
 	if slices.ContainsFunc(o.dropped, func(prefix []byte) bool { return bytes.HasPrefix(key, prefix) }) {
 		return nil, nil
 	}

@@ -36,7 +36,7 @@ type Host interface {
 // Attempt is the end of a call. The zero value means that it has committed.
 type Attempt struct {
 	Abort *program.Abort
-	Held  bool // it met a transaction across groups
+	Held  bool // it met a transaction across groups, or would add to a full group
 }
 
 func (a Attempt) result() value.Value {

@@ -1,0 +1,26 @@
+package file
+
+import (
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+)
+
+// ContentBytes returns the size of all files and unfinished uploads for the record that sums them up, and 0 for any other.
+func ContentBytes[K string | []byte](recordKey K, stored []byte) int64 {
+	if len(recordKey) != 2 || recordKey[0] != Space || recordKey[1] != keySummary {
+		return 0
+	}
+	var s Summary
+	decode(stored, &s) // whoever reads the summary reports damage
+	return s.Bytes + s.UploadBytes
+}
+
+// AddsData reports whether an operation begins an upload or has data for one.
+func AddsData(op *program.Operation, params value.Value) bool {
+	if op.Name != opWrite {
+		return false
+	}
+	var step Step
+	decode([]byte(params.Field(2).Str()), &step) // Run refuses a step that can't be read
+	return step.Begin || params.Field(0).Str() != ""
+}
