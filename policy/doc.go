@@ -25,6 +25,11 @@
 // recovery or a drain. If scores are equal, the holder stays, and a new holder is the first by
 // name.
 //
+// # The guarantee
+//
+// [Set.Forbids] says which nodes must not store a group's data. [Set.Misplaced] finds the copies that should
+// move, and [Set.Lifted] the changes that end such a ban.
+//
 // # Checking policies
 //
 // Set.Unsatisfied finds tasks that a new policy could never place. A [Question] is asked about a

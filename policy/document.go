@@ -27,6 +27,8 @@ type Document struct {
 	Count    int
 	Schedule string // five fields, in UTC; empty: none
 	Enabled  bool
+	// FutureLabels has the labels that it may read although no node has them.
+	FutureLabels []string
 
 	root *tree.Node // parsed document and its path, for the positions of problems
 	path *tree.Path
@@ -39,7 +41,7 @@ type Preference struct {
 }
 
 // optionalFields is in the order in which errors list the fields.
-var optionalFields = []string{"groups", "require", "prefer", "spread", "hold", "margin", "priority", "count", "schedule", "enabled"}
+var optionalFields = []string{"groups", "require", "prefer", "spread", "hold", "margin", "priority", "count", "schedule", "enabled", "future_labels"}
 
 // Parse reads a policy document in YAML or JSON. If the document is nil, there is at least one
 // problem. Every problem names its position. Compiler.Compile checks the expressions.
@@ -103,6 +105,12 @@ func readDocument(top tree.Cursor, task func(tree.Cursor) string) *Document {
 	}
 	if f := top.Field("enabled"); f.Here() {
 		d.Enabled = f.Flag()
+	}
+	if list := top.Field("future_labels"); list.Here() && few(list) {
+		for _, e := range list.Elements() {
+			label, _ := e.Text()
+			d.FutureLabels = append(d.FutureLabels, label)
+		}
 	}
 	return d
 }
@@ -273,6 +281,8 @@ type document struct {
 	Count    int          `json:"count"`
 	Schedule string       `json:"schedule,omitempty"`
 	Enabled  bool         `json:"enabled"`
+
+	FutureLabels []string `json:"future_labels,omitempty"`
 }
 
 type preference struct {
@@ -284,7 +294,7 @@ type preference struct {
 // they were written. Parse can read it.
 func (d *Document) MarshalJSON() ([]byte, error) {
 	out := document{Name: d.Name, Task: d.Task, Groups: d.Groups, Require: d.Require, Spread: d.Spread, Hold: d.Hold.String(),
-		Margin: d.Margin, Priority: d.Priority, Count: d.Count, Schedule: d.Schedule, Enabled: d.Enabled}
+		Margin: d.Margin, Priority: d.Priority, Count: d.Count, Schedule: d.Schedule, Enabled: d.Enabled, FutureLabels: d.FutureLabels}
 	for _, p := range d.Prefer {
 		out.Prefer = append(out.Prefer, preference(p))
 	}

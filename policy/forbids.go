@@ -31,8 +31,12 @@ func (b *Ban) String() string {
 // It reads the name and labels of the group, and the name, labels, version, os and arch of the node. An expression
 // that fails forbids. If the group's size or zones choose among several policies, each of them may forbid.
 func (s *Set) Forbids(g Group, n Node, now time.Time) *Ban {
-	for _, p := range s.Guarding(g) {
-		if ban := p.forbids(&g, &n, now); ban != nil {
+	return firstBan(s.Guarding(g), &g, &n, now)
+}
+
+func firstBan(policies []*Policy, g *Group, n *Node, now time.Time) *Ban {
+	for _, p := range policies {
+		if ban := p.forbids(g, n, now); ban != nil {
 			return ban
 		}
 	}
@@ -43,13 +47,10 @@ func (s *Set) Forbids(g Group, n Node, now time.Time) *Ban {
 // names and labels.
 func (s *Set) Guarding(g Group) (list []*Policy) {
 	for _, p := range s.policies {
-		if !p.Enabled || !matchesTask(p.Task, TaskCopy) || !p.takesCopy() {
+		if !p.placesCopies() {
 			continue
 		}
-		applies := possible{holds: true}
-		if p.groups != nil {
-			applies = p.possibilities(p.groups.logic, &g, &Node{}, time.Time{})
-		}
+		applies := p.appliesTo(&g)
 		if applies.holds {
 			list = append(list, p)
 		}
@@ -58,6 +59,18 @@ func (s *Set) Guarding(g Group) (list []*Policy) {
 		}
 	}
 	return list
+}
+
+func (p *Policy) placesCopies() bool {
+	return p.Enabled && matchesTask(p.Task, TaskCopy) && p.takesCopy()
+}
+
+// appliesTo returns the results that groups can have for a group's name and labels.
+func (p *Policy) appliesTo(g *Group) possible {
+	if p.groups == nil {
+		return possible{holds: true}
+	}
+	return p.possibilities(p.groups.logic, g, &Node{}, time.Time{})
 }
 
 // SpreadLabel returns the label of nodes whose values a group's copies spread over.

@@ -241,9 +241,7 @@ func (s *Set) Displacements(name string, groups []Group) (found []string) {
 				continue
 			}
 			if lost := winner.lacks(loser); lost != nil && overlap(winner, loser, groups) {
-				found = append(found, fmt.Sprintf("where both apply, the policy %s decides alone, and what %s requires is not checked: "+
-					"repeat %s in %[1]s (with || true after each to lift it), or give the policies different groups",
-					winner.Name, loser.Name, strings.Join(lost, " and ")))
+				found = append(found, displacement(winner, loser, lost))
 			}
 		}
 	}

@@ -155,7 +155,7 @@ func (c *fakeCluster) PutPolicy(_ context.Context, put api.PolicyPut) (api.Polic
 	return api.PolicyResult{Version: 7}, nil
 }
 
-func (c *fakeCluster) DeletePolicy(_ context.Context, _ string, only api.Precondition) error {
+func (c *fakeCluster) DeletePolicy(_ context.Context, _ string, only api.Precondition, _ api.Consent) error {
 	c.asked = append(c.asked, only)
 	return nil
 }

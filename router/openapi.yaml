@@ -1307,6 +1307,29 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/SettingsAnswer'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/labels:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    put:
+      tags: [groups]
+      operationId: changeGroupLabels
+      summary: Set the given labels; null removes one. It needs an admin of the cluster
+      parameters: [{$ref: '#/components/parameters/DryRunParam'}, {$ref: '#/components/parameters/LiftsParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [labels], properties: {labels: {type: object, additionalProperties: true}}}}}}
+      responses:
+        '200':
+          description: All labels after the change
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [group, labels, changed, dry_run]
+                properties:
+                  group: {type: string}
+                  labels: {type: object, additionalProperties: {type: string}}
+                  changed: {type: boolean}
+                  dry_run: {type: boolean}
+                  lifts: {type: array, items: {type: string}, description: The requires that end}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/primary:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
@@ -2112,7 +2135,7 @@ paths:
       tags: [policies]
       operationId: putPolicy
       summary: Store a policy, or only check it
-      parameters: [{$ref: '#/components/parameters/DryRunParam'}, {$ref: '#/components/parameters/IfMatchParam'}, {$ref: '#/components/parameters/IfNoneMatchParam'}]
+      parameters: [{$ref: '#/components/parameters/LiftsParam'}, {$ref: '#/components/parameters/DryRunParam'}, {$ref: '#/components/parameters/IfMatchParam'}, {$ref: '#/components/parameters/IfNoneMatchParam'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Policy'}}}
@@ -2125,7 +2148,7 @@ paths:
       tags: [policies]
       operationId: deletePolicy
       summary: Delete a policy
-      parameters: [{$ref: '#/components/parameters/IfMatchParam'}]
+      parameters: [{$ref: '#/components/parameters/LiftsParam'}, {$ref: '#/components/parameters/IfMatchParam'}]
       responses:
         '200': {description: Deleted, content: {application/json: {schema: {type: object, required: [policy, deleted], properties: {policy: {type: string}, deleted: {type: boolean}}}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -2215,6 +2238,7 @@ components:
     WaitParam: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'If false, respond immediately with 202 and a Location to poll'}
     TryParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Write nothing, and answer as `/v1/groups/{group}/dry-run` does. **A node of the first release ignores this parameter and commits.** If you may reach one, post to that path, which older nodes refuse. Generated clients use it too, because it has the type of the answer.'}
     TraceParam: {name: trace, in: query, schema: {type: boolean}, description: 'In a dry run: list each step with its values'}
+    LiftsParam: {name: lifts, in: query, schema: {type: string, enum: [allow, refuse]}, description: 'Without allow, a change that ends a require for the copies of a group fails with lifts_require. A dry run only lists it, unless this is refuse.'}
     DryRunParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Only check the document'}
     IfNoneMatchParam: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only create; 412 if the resource exists'}
     IfMatchParam: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag of the version to replace, or a list of them; 412 if none is current'}
@@ -2822,6 +2846,8 @@ components:
         groups: {type: string}
         require: {type: array, items: {type: string}}
         prefer: {type: array, items: {type: object, required: [expr], properties: {expr: {type: string}, weight: {type: number, format: double}}}}
+        spread: {type: string, description: The label of nodes that copies spread over}
+        future_labels: {type: array, items: {type: string}, description: Labels that it may read although no node has them}
         hold: {type: string}
         margin: {type: number, format: double}
         priority: {type: integer, format: int64}
@@ -4403,6 +4429,7 @@ components:
         changed: {type: boolean, description: 'False if the same policy was already stored'}
         dry_run: {type: boolean}
         warnings: {type: array, items: {type: string}}
+        lifts: {type: array, items: {type: string}, description: The requires that end for existing groups}
         document: {description: 'The policy with defaults filled in'}
     Explanation:
       type: object

@@ -39,6 +39,10 @@ func Number(name string, least, most uint64) Param {
 func oneOf(name string, words ...string) Param {
 	return Param{name: name, kind: "string", words: words}
 }
+
+// Consent declares a parameter that takes an api.Consent.
+func Consent(name string) Param { return oneOf(name, "allow", "refuse") }
+
 func repeated(name string) Param { return Param{name: name, kind: "array"} }
 
 // Every route accepts these parameters. Browser libraries add the second one to bypass caches.

@@ -119,6 +119,7 @@ var rules = [...]rule{
 	{"change_in_progress", 409, "Another change is under way", true, notApplied, false},
 	{"drops_data", 409, "Data would be dropped", false, notApplied, false},
 	{"breaks_dependants", 409, "The change would break what depends on the schema", false, notApplied, false},
+	{"lifts_require", 409, "The change would end a require of a policy", false, notApplied, false},
 	{"node_unavailable", 409, "The node does not answer", true, notApplied, false},
 	{"node_draining", 409, "The node is draining or drained", false, notApplied, false},
 	{"node_dedicated", 409, "The node is reserved for another group", false, notApplied, false},

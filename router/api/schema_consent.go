@@ -7,7 +7,7 @@ import (
 	"lockstep/engine/schema"
 )
 
-// Consent is what a request says about one kind of harm that a schema change may do.
+// Consent is what a request says about one kind of harm that a change may do.
 type Consent string
 
 const (

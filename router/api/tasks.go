@@ -118,7 +118,8 @@ type PolicyPut struct {
 	Name     string // must match the document
 	Document []byte // YAML or JSON, as the client sent it
 	Only     Precondition
-	DryRun   bool // only check
+	DryRun   bool    // only check
+	Lifts    Consent // whether it may end a require for a group's copies
 }
 
 // PolicyStatus is a stored policy.
@@ -142,6 +143,7 @@ type PolicyResult struct {
 	Changed  bool     `json:"changed"` // false if the same policy was already stored
 	DryRun   bool     `json:"dry_run"`
 	Warnings []string `json:"warnings,omitempty"`
+	Lifts    []string `json:"lifts,omitempty"` // the requires that end for existing groups
 	// Document is the policy with defaults filled in.
 	Document json.RawMessage `json:"document"`
 }

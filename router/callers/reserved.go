@@ -7,21 +7,21 @@ import (
 	"lockstep/engine/access"
 )
 
-// A group with this label is reserved for the admins of the whole cluster. Labels never change, and
-// recordings carry them, so the group stays reserved wherever its rows go.
+// A group with this label is reserved for the admins of the whole cluster. The label never changes, and
+// recordings carry it, so the group stays reserved wherever its rows go.
 const (
-	reservedLabel = "lockstep_access"
+	ReservedLabel = "lockstep_access"
 	reservedValue = "admins"
 )
 
 // IsReserved reports whether a group's labels reserve it for the admins of the cluster.
-func IsReserved(labels map[string]string) bool { return labels[reservedLabel] == reservedValue }
+func IsReserved(labels map[string]string) bool { return labels[ReservedLabel] == reservedValue }
 
 // ReservedLabels returns a copy of a group's labels that reserves it.
 func ReservedLabels(labels map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, labels)
-	all[reservedLabel] = reservedValue
+	all[ReservedLabel] = reservedValue
 	return all
 }
 

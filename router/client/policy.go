@@ -19,15 +19,17 @@ type Policy struct {
 		Expr   string  `json:"expr"`
 		Weight float64 `json:"weight"`
 	} `json:"prefer"`
-	Hold     string   `json:"hold"`
-	Margin   float64  `json:"margin"`
-	Priority int      `json:"priority"`
-	Count    int      `json:"count"`
-	Schedule string   `json:"schedule"`
-	Enabled  bool     `json:"enabled"`
-	Version  uint64   `json:"version"`
-	Warnings []string `json:"warnings"` // things that are allowed but probably not intended
-	Problem  string   `json:"problem"`  // why the policy isn't used; empty: it is
+	Spread       string   `json:"spread,omitempty"`
+	Hold         string   `json:"hold"`
+	Margin       float64  `json:"margin"`
+	Priority     int      `json:"priority"`
+	Count        int      `json:"count"`
+	Schedule     string   `json:"schedule"`
+	Enabled      bool     `json:"enabled"`
+	FutureLabels []string `json:"future_labels,omitempty"`
+	Version      uint64   `json:"version"`
+	Warnings     []string `json:"warnings"` // things that are allowed but probably not intended
+	Problem      string   `json:"problem"`  // why the policy isn't used; empty: it is
 }
 
 // PolicyDocument is a stored policy. It can be passed to PutPolicy.
@@ -44,6 +46,7 @@ type PolicyApplied struct {
 	Changed  bool            `json:"changed"`
 	DryRun   bool            `json:"dry_run"`
 	Warnings []string        `json:"warnings"`
+	Lifts    []string        `json:"lifts"` // the requires that end for existing groups
 	Document json.RawMessage `json:"document"`
 
 	Raw json.RawMessage `json:"-"`
@@ -55,6 +58,8 @@ type PolicyOptions struct {
 	IfMatch string // ETag that the policy must have, "*" for any; empty: the policy need not exist
 	// IfAbsent only creates the policy.
 	IfAbsent bool
+	// AllowLifts accepts that a require for a group's copies ends. Otherwise that fails with the code lifts_require.
+	AllowLifts bool
 }
 
 func policyPath(name string) string { return "/v1/policies/" + url.PathEscape(name) }
@@ -89,6 +94,7 @@ func (c *Client) Policy(ctx context.Context, name string) (*PolicyDocument, erro
 func (c *Client) PutPolicy(ctx context.Context, name string, doc []byte, o PolicyOptions) (*PolicyApplied, error) {
 	r := &call{method: http.MethodPut, path: policyPath(name), query: url.Values{}, header: o.header(), body: doc, contentType: documentType(doc), write: !o.DryRun}
 	setFlag(r.query, "dry_run", o.DryRun)
+	setConsent(r.query, "lifts", o.AllowLifts, false)
 	a, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err
@@ -99,7 +105,9 @@ func (c *Client) PutPolicy(ctx context.Context, name string, doc []byte, o Polic
 
 // DeletePolicy deletes a policy.
 func (c *Client) DeletePolicy(ctx context.Context, name string, o PolicyOptions) error {
-	_, err := c.do(ctx, &call{method: http.MethodDelete, path: policyPath(name), header: o.header(), write: true})
+	r := &call{method: http.MethodDelete, path: policyPath(name), query: url.Values{}, header: o.header(), write: true}
+	setConsent(r.query, "lifts", o.AllowLifts, false)
+	_, err := c.do(ctx, r)
 	return err
 }
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// setConsent says whether a schema change may do one kind of harm.
+// setConsent says whether a change may do one kind of harm.
 func setConsent(query url.Values, harm string, allow, refuse bool) {
 	switch {
 	case refuse:

@@ -389,7 +389,7 @@ func TestAPolicyMayKeepCopiesWhereTheyAre(t *testing.T) {
 	}
 	wantParts(t, n1.must("PUT", "/v1/policies/p", onlyOn("small", "n1")), "a lost copy of small can't be replaced")
 	n1.refuses("PUT", "/v1/policies/p", onlyOn("small", "n9"), 422, "invalid", "no node could ever hold it")
-	wantParts(t, n1.must("PUT", "/v1/policies/p", onlyOn("wide", "n9")), "no copy can be created or replaced")
+	wantParts(t, n1.must("PUT", "/v1/policies/p?lifts=allow", onlyOn("wide", "n9")), "no copy can be created or replaced")
 }
 
 func TestSlowAMoveThatBalancingUndoesIsAnswered(t *testing.T) { simulate(t, testAMoveThatIsUndone) }

@@ -213,6 +213,7 @@ POST /v1/groups/timed/later/doomed/retry
 DELETE /v1/groups/timed/later/doomed
 PUT /v1/groups/timed/later/doomed  {"stored": "STORED", "overdue": true}
 POST /v1/groups/timed/timers/resume  {"skip_missed": true}
+PUT /v1/groups/bank/labels?dry_run=true  {"labels": {"tier": "gold", "old": null}}
 GET /v1/groups/bank/settings
 PUT /v1/groups/bank/settings  {"replace_after": "30m"}
 POST /v1/groups/bank/partitions  {"node": "n2"}

@@ -202,6 +202,16 @@ var alertCases = []alertCase{{
 		sinceErasure.Store(int64(48 * time.Hour))
 	},
 }, {
+	name:  "a policy excludes a copy's node, and two votes share a zone",
+	fires: []string{"LockstepCopyForbidden", "LockstepMajorityInOneZone"},
+	once: func(c *faultyCluster) {
+		c.n1.must("POST", "/v1/groups", `{"name": "pair", "nodes": ["n1", "n2"], "settings": {"moves": "manual"}}`)
+		for name, zone := range map[string]string{"n1": "a", "n2": "a", "n3": "b"} {
+			c.n1.must("PATCH", "/v1/nodes/"+name, fmt.Sprintf(`{"labels": {"zone": %q}}`, zone))
+		}
+		c.n1.must("PUT", "/v1/policies/a", `{"policy": "a", "task": "copy", "groups": "group.name == 'bank'", "require": ["node.labels.zone == 'a'"]}`)
+	},
+}, {
 	name:  "the preferred primary is slow",
 	fires: []string{"LockstepPrimaryMisplaced"},
 	once: func(c *faultyCluster) {

@@ -65,7 +65,7 @@ func (n *Node) placementSubject() subject.Subject {
 			},
 		},
 		PrimaryReport: n.placer.AddToReport,
-		Troubles:      func(subject.Cluster) []api.Trouble { return n.placer.NeededEdits() },
+		Troubles:      func(c subject.Cluster) []api.Trouble { return n.placer.Troubles(c.Catalog) },
 	}
 }
 

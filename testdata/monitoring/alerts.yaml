@@ -264,6 +264,22 @@ groups:
           summary: 'The policies have preferred another primary of {{ $labels.group }} for half an hour.'
           runbook: 'lockstep status shows what blocks the handover; often the preferred node''s copy is behind.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepPrimaryMisplaced'
+      - alert: LockstepCopyForbidden
+        expr: min by (group) (lockstep_group_copies_forbidden) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A copy of {{ $labels.group }} is on a node that its policy excludes.'
+          runbook: 'lockstep status names the node and the require. Move the copy, or let the group heal.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepCopyForbidden'
+      - alert: LockstepMajorityInOneZone
+        expr: min by (group) (lockstep_group_majority_in_one_zone) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'One zone has the majority of the votes of {{ $labels.group }}, although the nodes allow better.'
+          runbook: 'lockstep status names a copy to move, and a node for it.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepMajorityInOneZone'
       - alert: LockstepPolicyFails
         expr: sum by (policy) (increase(lockstep_policy_failures_total[15m])) > 0
         for: 5m

@@ -409,6 +409,32 @@ tests:
               summary: 'The policies have preferred another primary of bank for half an hour.'
               runbook: 'lockstep status shows what blocks the handover; often the preferred node''s copy is behind.'
               runbook_url: '/alerts/LockstepPrimaryMisplaced'
+  - name: Copies in the wrong places
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_group_copies_forbidden{group="bank",instance="a"}', values: '1x100'}
+      - {series: 'lockstep_group_copies_forbidden{group="shop",instance="a"}', values: '0x100'}
+      - {series: 'lockstep_group_majority_in_one_zone{group="bank",instance="a"}', values: '1x100'}
+      - {series: 'lockstep_group_majority_in_one_zone{group="shop",instance="a"}', values: '0x100'}
+    alert_rule_test:
+      - {alertname: LockstepCopyForbidden, eval_time: 2m}
+      - alertname: LockstepCopyForbidden
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: bank}
+            exp_annotations:
+              summary: 'A copy of bank is on a node that its policy excludes.'
+              runbook: 'lockstep status names the node and the require. Move the copy, or let the group heal.'
+              runbook_url: '/alerts/LockstepCopyForbidden'
+      - {alertname: LockstepMajorityInOneZone, eval_time: 2m}
+      - alertname: LockstepMajorityInOneZone
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: bank}
+            exp_annotations:
+              summary: 'One zone has the majority of the votes of bank, although the nodes allow better.'
+              runbook: 'lockstep status names a copy to move, and a node for it.'
+              runbook_url: '/alerts/LockstepMajorityInOneZone'
   - name: Timers that fail, fall behind or stay paused
     interval: 1m
     input_series:

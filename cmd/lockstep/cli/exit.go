@@ -81,9 +81,9 @@ func problemCode(p *client.Problem) int {
 var (
 	// codesWithParameters are the problems whose remedy names parameters of the API. Others may quote
 	// a user's data, which must stay as it is.
-	codesWithParameters = []string{"drops_data", "breaks_dependants", "unknown_revision", "compacted", "no_quorum"}
+	codesWithParameters = []string{"drops_data", "breaks_dependants", "lifts_require", "unknown_revision", "compacted", "no_quorum"}
 
-	apiParameter = regexp.MustCompile(` (drops|breaks|from|consistency)=`)
+	apiParameter = regexp.MustCompile(` (drops|breaks|lifts|from|consistency)=`)
 
 	// codesWithHints are the problems that only name a parameter, as in "allow more time (timeout=)".
 	codesWithHints = []string{"ambiguous", "deadline_exceeded", "overloaded", "forbidden"}

@@ -66,6 +66,7 @@ var nextSteps = map[string][]string{
 	"change_in_progress":     {"Run the command again when the change has ended. To see it: lockstep status"},
 	"drops_data":             {"To see what would be dropped: lockstep schema check GROUP FILE"},
 	"breaks_dependants":      {"To see what would break: lockstep schema check GROUP FILE"},
+	"lifts_require":          {"To see the policies: lockstep policy list"},
 	"node_unavailable":       {"Start the node, or choose another: lockstep node list"},
 	"node_draining":          {"To use the node again: lockstep node undrain NODE"},
 	"node_dedicated":         {"Choose another node: lockstep node list"},

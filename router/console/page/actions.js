@@ -2,7 +2,7 @@
 
 import { call, failure, path } from "./api.js";
 import { h, fill, plural, number, clock } from "./dom.js";
-import { ask, dialog, follow, offer, pause } from "./dialog.js";
+import { ask, askToLift, dialog, follow, offer, pause } from "./dialog.js";
 
 offer({
   drain: ({ node }) => ask(`Drain ${node}?`, "Drain " + node, [
@@ -45,9 +45,16 @@ offer({
   add: ({ group, free }) => place(group, free, `Add a copy of ${group}`, "Add", "The node gets all data, and then a vote. Transactions continue."),
 
   delete: ({ policy }) => ask(`Delete the policy ${policy}?`, "Delete", [h("p", null, "Other policies will place its tasks. If none applies, the tasks stay where they are.")], async () => {
-    await call("DELETE", path("policies", policy));
-    location.hash = "#/policies";
-    return `The policy ${policy} is deleted.`;
+    const remove = async query => {
+      await call("DELETE", path("policies", policy) + query);
+      location.hash = "#/policies";
+      return `The policy ${policy} is deleted.`;
+    };
+    try {
+      return await remove("");
+    } catch (refused) {
+      askToLift(refused, "Delete", () => remove("?lifts=allow"));
+    }
   }),
 
   pauseTimers: ({ group, name }) => ask(`Pause ${name ?? "all timers of " + group}?`, "Pause", [

@@ -70,6 +70,13 @@ export function ask(title, go, words, run) {
   (start || close).focus();
 }
 
+// askToLift asks for the consent to end a require of a policy, and then calls run. It throws any other refusal again.
+export function askToLift(refused, go, run) {
+  if (refused.problem?.code !== "lifts_require") throw refused;
+  const [harm] = refused.problem.detail.split(". To accept that");
+  ask("End a requirement?", go + " anyway", [h("p", null, `If you go on, ${harm}.`)], run);
+}
+
 /**
  * keepsEdit returns a page's function objects, which asks before an edit is lost. Without an address, the browser asks.
  * @param {string} what @param {() => boolean} isUnsaved @returns {(address?: string) => boolean}

@@ -3,7 +3,7 @@
 import { call, failure, path } from "./api.js";
 import { write } from "./exact.js";
 import { h, fill, busy, field, is, number } from "./dom.js";
-import { act, keepsEdit } from "./dialog.js";
+import { act, askToLift, keepsEdit } from "./dialog.js";
 import { link, listing } from "./parts.js";
 
 const example = name => `policy: ${name}
@@ -47,12 +47,12 @@ function editor(page, name, state) {
   const form = h("form", { class: "stack" }, h("div", { class: "field" }, h("label", { for: "policy" }, "Document", h("small", null, "YAML")), text), h("div", { class: "buttons" }, apply, check, remove), place);
   let version = null, stored, loaded; // stored has the text and the task that the page found
   let saved = ""; // the text that leaving doesn't lose
-  async function put(dry) {
+  async function put(dry, query = dry ? "?dry_run=true" : "") {
     // Applying never overwrites a policy that the page hasn't shown.
     const unchanged = version ? { "If-Match": `"${version}"` } : { "If-None-Match": "*" };
     const request = { body: text.value, type: "application/yaml", headers: dry ? {} : unchanged };
     try {
-      return await call("PUT", path("policies", name) + (dry ? "?dry_run=true" : ""), request);
+      return await call("PUT", path("policies", name) + query, request);
     } catch (refused) {
       if (refused.problem?.code !== "changed") throw refused;
       throw failure("The policy has changed", "changed", `Somebody ${version ? "changed" : "created"} it meanwhile. Copy your text, and reload the page.`);
@@ -67,7 +67,8 @@ function editor(page, name, state) {
   check.addEventListener("click", () => busy(check, place, async () => {
     const r = await put(true);
     await why.ask();
-    return said(r.changed ? "The policy is valid, but not applied yet. The preview below includes it." : "The policy is valid and already applied.", r.warnings);
+    return said(r.changed ? "The policy is valid, but not applied yet. The preview below includes it." : "The policy is valid and already applied.",
+      [...r.warnings ?? [], ...r.lifts ?? []]);
   }).then(() => mark(text, place)));
   text.addEventListener("input", () => {
     if (!apply.disabled && !place.querySelector(".problem")) busy(null, place, () => null); // errors stay while they are fixed
@@ -75,12 +76,24 @@ function editor(page, name, state) {
   });
   form.addEventListener("submit", e => {
     e.preventDefault();
-    busy(apply, place, async () => {
+    const store = async query => {
       const sent = text.value;
-      const r = await put(false);
+      const r = await put(false, query);
       [version, stored, saved] = [r.version, null, sent];
       remove.hidden = false;
       return said(r.changed ? "The policy is applied." : "The policy was already applied.", r.warnings);
+    };
+    busy(apply, place, async () => {
+      try {
+        return await store("");
+      } catch (refused) {
+        askToLift(refused, "Apply", async () => {
+          fill(place, await store("?lifts=allow"));
+          why.ask();
+          return "The policy is applied.";
+        });
+        return h("p", { class: "quiet" }, "The policy is not applied, because it ends a requirement.");
+      }
     }).then(() => { mark(text, place); why.ask(); });
   });
   page.append(h("p", null, h("a", { href: "#/policies" }, "All policies")), h("h1", { tabindex: -1 }, name), form, why.element);

@@ -18,17 +18,30 @@ const maxNamedMistakes = 50
 // cluster's other policies and tasks. Those that the stored policies have already hold up no other change.
 func (pl *Placer) newMistakes(cat *catalog.Catalog, p *policy.Policy) (mistakes []policy.Problem) {
 	set, groups := pl.PolicySet(), pl.groupsOf(cat)
-	known := set.Displacements(p.Name, groups)
-	for _, text := range set.With(p).Displacements(p.Name, groups) {
+	nodes, now := catalogNodes(cat), pl.Self.Clock.Now().UTC()
+	known := slices.Concat(set.Displacements(p.Name, groups), set.Takeovers(p.Name, groups, nodes, now))
+	for _, text := range slices.Concat(set.With(p).Displacements(p.Name, groups), set.With(p).Takeovers(p.Name, groups, nodes, now)) {
 		if !slices.Contains(known, text) {
 			mistakes = append(mistakes, policy.Problem{Fault: tree.Invalid, Pointer: "require", JSONPointer: "/require", Detail: text})
+			known = append(known, text)
 		}
 	}
-	keepsTask := slices.ContainsFunc(set.Policies(), func(was *policy.Policy) bool { return was.Name == p.Name && was.Task == p.Task })
+	stored := pl.stored(p.Name)
+	keepsTask := stored != nil && stored.Task == p.Task
 	if text := misspeltTask(cat, p); text != "" && !keepsTask {
 		mistakes = append(mistakes, policy.Problem{Fault: tree.Invalid, Pointer: "task", JSONPointer: "/task", Detail: text})
 	}
 	return mistakes
+}
+
+// stored returns the policy with a name, or nil.
+func (pl *Placer) stored(name string) *policy.Policy {
+	for _, p := range pl.PolicySet().Policies() {
+		if p.Name == name {
+			return p
+		}
+	}
+	return nil
 }
 
 func (pl *Placer) groupsOf(cat *catalog.Catalog) (groups []policy.Group) {

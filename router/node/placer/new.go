@@ -37,6 +37,7 @@ func New(d Deps) (*Placer, error) {
 func (pl *Placer) Collectors(exists func(name string) bool) []prometheus.Collector {
 	return []prometheus.Collector{
 		series.Pruned(pl.policies.failures.MetricVec, "group", exists),
+		newMisplacedMetrics(pl),
 	}
 }
 

@@ -108,8 +108,8 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 	if p.ComparesVersions() && pl.Catalog.ClusterFormat() < engine.FormatTenants {
 		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so version() needs", engine.FormatTenants)}
 	}
-	if p.Spread != "" && pl.Catalog.ClusterFormat() < engine.FormatSafety {
-		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so spread needs", engine.FormatSafety)}
+	if (p.Spread != "" || p.FutureLabels != nil) && pl.Catalog.ClusterFormat() < engine.FormatSafety {
+		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so spread and future_labels need", engine.FormatSafety)}
 	}
 	result.Warnings = slices.Concat(result.Warnings, pl.warningsInCluster(cat, p))
 	row, there := cat.Policy(put.Name)
@@ -118,11 +118,18 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 	}
 	same := there && row.Document == string(doc)
 	if !same {
+		if mistakes := p.UnknownLabels(catalogNodes(cat), pl.stored(p.Name)); mistakes != nil {
+			return result, catalog.InvalidDocument("the policy", mistakes)
+		}
 		if err := pl.checkSatisfiable(cat, p); err != nil {
 			return result, err
 		}
 		if mistakes := pl.newMistakes(cat, p); mistakes != nil {
 			return result, catalog.InvalidDocument("the policy", mistakes)
+		}
+		result.Lifts = pl.liftsOfPolicy(cat, p.Name, pl.PolicySet().With(p))
+		if err := checkConsent(result.Lifts, put.Lifts, put.DryRun); err != nil {
+			return result, err
 		}
 	}
 	if put.DryRun || same {
@@ -153,13 +160,16 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 }
 
 // DeletePolicy deletes a policy from the catalog.
-func (pl *Placer) DeletePolicy(ctx context.Context, name string, only api.Precondition) error {
+func (pl *Placer) DeletePolicy(ctx context.Context, name string, only api.Precondition, lifts api.Consent) error {
 	if err := pl.Catalog.CatchUp(ctx); err != nil {
 		return err
 	}
 	cat := pl.Catalog.Current()
 	if cat.Version < policyCatalog {
 		return noPolicy(name)
+	}
+	if err := checkConsent(pl.liftsOfPolicy(cat, name, pl.PolicySet().Without(name)), lifts, false); err != nil {
+		return err
 	}
 	tx, err := deletePolicy(name, only)
 	if err != nil {

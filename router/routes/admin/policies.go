@@ -29,7 +29,9 @@ type Policies interface {
 	// PutPolicy stores a policy, or only checks it. It is idempotent.
 	PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyResult, error)
 	// DeletePolicy deletes a policy.
-	DeletePolicy(ctx context.Context, name string, only api.Precondition) error
+	DeletePolicy(ctx context.Context, name string, only api.Precondition, lifts api.Consent) error
+	// ChangeGroupLabels changes the labels by which policies know a group.
+	ChangeGroupLabels(ctx context.Context, change api.LabelChange) (api.GroupLabels, error)
 	// Explain answers a question in JSON or YAML (policy.Question) with the explanation
 	// as JSON, as the group's primary sees it. check may refuse the question's group.
 	Explain(ctx context.Context, question []byte, check func(group string) *api.Problem) (json.RawMessage, error)
@@ -39,14 +41,19 @@ type policyHandlers struct{ policies Policies }
 
 func policyRoutes(policies Policies) []router.Route {
 	h := policyHandlers{policies}
+	lifts := []router.Param{router.Consent(liftsParam)}
+	dryRunAndLifts := []router.Param{router.Flag("dry_run"), router.Consent(liftsParam)}
 	return []router.Route{
 		{Name: "policies", Path: "/v1/policies", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Body: router.MaxAdminBytes, Traits: router.Compress, Serve: waiting(h.list)},
 		}},
 		{Name: "policy", Path: "/v1/policies/{name}", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Body: router.MaxAdminBytes, Serve: waiting(h.get)},
-			{Verb: router.PUT, Needs: router.MayOperate, Params: []router.Param{router.Flag("dry_run")}, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.put)},
-			{Verb: router.DELETE, Needs: router.MayOperate, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.delete)},
+			{Verb: router.PUT, Needs: router.MayOperate, Params: dryRunAndLifts, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.put)},
+			{Verb: router.DELETE, Needs: router.MayOperate, Params: lifts, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.delete)},
+		}},
+		{Name: "labels", Path: "/v1/groups/{group}/labels", Where: router.KnownGroup, Methods: []router.Method{
+			{Verb: router.PUT, Needs: router.MayAdminister, Params: dryRunAndLifts, Body: router.MaxAdminBytes, Serve: waiting(h.changeLabels)},
 		}},
 		{Name: "explain", Path: "/v1/placements/explain", Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayView, Body: router.MaxAdminBytes, Traits: router.Compress | router.OnlyReads | router.IgnoresKey, Serve: waiting(h.explain)},
@@ -112,6 +119,8 @@ func (h policyHandlers) get(ctx context.Context, rq *router.Request) *api.Proble
 
 func (h policyHandlers) put(ctx context.Context, rq *router.Request) *api.Problem {
 	change := api.PolicyPut{Name: rq.Arg, Document: bytes.Clone(rq.Body()), DryRun: rq.Flag("dry_run", false), Only: rq.Precondition}
+	change.Lifts = api.Consent(rq.Text(liftsParam))
+	noteConsent(rq, rq.Arg)
 	result, err := h.policies.PutPolicy(ctx, change)
 	if err != nil {
 		return router.ProblemOf(err)
@@ -136,7 +145,8 @@ func (h policyHandlers) explain(ctx context.Context, rq *router.Request) *api.Pr
 }
 
 func (h policyHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
-	err := h.policies.DeletePolicy(ctx, rq.Arg, rq.Precondition)
+	noteConsent(rq, rq.Arg)
+	err := h.policies.DeletePolicy(ctx, rq.Arg, rq.Precondition, api.Consent(rq.Text(liftsParam)))
 	return rq.Reply(map[string]any{"policy": rq.Arg, "deleted": true}, err)
 }
 

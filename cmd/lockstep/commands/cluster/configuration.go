@@ -178,6 +178,7 @@ the rest, and exits with 1.`,
 	f.BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	f.Var(&drops, "drops", "what to do if a schema change drops, deletes or converts data")
 	f.Var(&breaks, "breaks", "what to do if a schema change breaks callers, roles, delayed calls, consumers or readers of the feed")
+	command.LiftsFlag(c, &o.AllowLifts)
 	f.Uint32Var(&o.Language, "language", 0, "also switch the groups with a schema in the folder to this language `VERSION`")
 	f.IntVar(&o.Copies, "copies", 0, "give new groups this many copies, whatever their files say")
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "put new groups on these `NODES`, whatever their files say")

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
@@ -103,6 +104,7 @@ func policyDelete(a *cli.App) *cobra.Command {
 	}
 	conn.AddFlags(c)
 	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if its current version has this `ETAG`")
+	command.LiftsFlag(c, &option.AllowLifts)
 	a.Destroys(c, &conn, func(ctx context.Context, cl *client.Client, args []string) *cli.Destruction {
 		p, err := cl.Policy(ctx, args[0])
 		if err != nil {

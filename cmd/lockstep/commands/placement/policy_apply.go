@@ -24,7 +24,9 @@ with the same name; the others stay.
 --dry-run stores nothing. It checks the documents and shows for each affected task
 whether it would move, and why. It also shows the first moves of copies.
 
-A policy that no node could ever satisfy is refused with the reason.`
+A policy that no node could ever satisfy is refused with the reason. So is one that reads
+a label that no node has, unless future_labels names it. A change that ends a require
+for the copies of a group needs --lifts=allow.`
 
 func policyApply(a *cli.App) *cobra.Command {
 	var (
@@ -61,6 +63,7 @@ func policyApply(a *cli.App) *cobra.Command {
 	c.Flags().StringSliceVarP(&files, "file", "f", nil, "a policy's `FILE`; repeat for more")
 	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "show what would change, and change nothing")
 	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the policy's current version has this `ETAG`")
+	command.LiftsFlag(c, &option.AllowLifts)
 	return c
 }
 
@@ -117,6 +120,9 @@ func applyPolicy(ctx context.Context, a *cli.App, cl *client.Client, form cli.Fo
 		fmt.Fprintln(w, appliedText(done))
 		for _, warning := range done.Warnings {
 			fmt.Fprintln(w, "  warning:", cli.Plain(warning))
+		}
+		for _, lift := range done.Lifts {
+			fmt.Fprintln(w, "  lifts:", cli.Plain(lift))
 		}
 		if !o.DryRun {
 			return nil

@@ -14,12 +14,14 @@ policy:
         fields:
           expr: {type: [string, boolean], doc: "An expression: true counts 1, false 0, and a number is clamped to that range."}
           weight: {type: number, doc: "It may be negative. The default is 1."}
+    spread: {type: string, examples: [zone, host], doc: "For the task copy: the label of nodes that a group's copies spread over. The default is zone."}
     hold: {type: string, doc: "An eligible holder keeps the task at least this long, such as 30s."}
     margin: {type: number, minimum: 0, doc: "A holder is replaced only by a score that is higher by this much."}
     priority: {type: integer, doc: "Of the policies that match a task, the highest decides alone. The default is 0."}
     count: {type: integer, minimum: 1, doc: "The number of holders, for reader, backup and application tasks."}
     schedule: {type: string, doc: "When backup or verify runs: cron's five fields, in UTC."}
     enabled: {type: boolean, doc: "false turns the policy off."}
+    future_labels: {type: array, items: {type: string}, doc: "Labels that the policy reads although no node has them yet."}
 
 policy_tests:
   doc: "Tests for lockstep policy test."

@@ -78,13 +78,16 @@ func (p *Plan) placed(file, was *object) *object {
 	return &is
 }
 
-func (p *Plan) group(_ context.Context, c *Change) error {
+func (p *Plan) group(ctx context.Context, c *Change) error {
 	g, nodes := decoded[groupSpec](c.is.doc), p.cluster.nodes
 	if err := p.checkMoves(c.is); err != nil {
 		return err
 	}
 	if c.was != nil {
-		return p.settings(c, g)
+		if err := p.settings(c, g); err != nil {
+			return err
+		}
+		return p.labels(ctx, c, g)
 	}
 	if g.Copies > len(nodes) {
 		return c.is.wrong("/copies", "the cluster has only %s: add nodes, or give --copies %d", cli.Counted(len(nodes), "node"), len(nodes))
@@ -111,9 +114,6 @@ func (p *Plan) group(_ context.Context, c *Change) error {
 // settings sends only those that differ, and resets those that the file lacks.
 func (p *Plan) settings(c *Change, is groupSpec) error {
 	was := decoded[groupSpec](c.was.doc)
-	if !maps.Equal(was.Labels, is.Labels) {
-		return c.is.wrong("/labels", "a group's labels never change: write those that it has")
-	}
 	change := map[string]jsontext.Value{}
 	for name := range was.Settings {
 		change[name] = jsontext.Value("null")
@@ -298,8 +298,9 @@ func (p *Plan) policy(ctx context.Context, c *Change) error {
 		return nil, err
 	}
 	checked, err := p.cluster.cl.PutPolicy(ctx, c.Name, c.is.source, client.PolicyOptions{DryRun: true})
-	if err == nil {
-		c.Warnings = checked.Warnings
+	if err != nil {
+		return c.is.refusal(err)
 	}
-	return c.is.refusal(err)
+	c.Warnings, o.AllowLifts = checked.Warnings, checked.Lifts != nil
+	return p.checkLifts(c, checked.Lifts)
 }

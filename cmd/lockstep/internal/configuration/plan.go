@@ -24,6 +24,7 @@ import (
 type Options struct {
 	AllowDrops   bool // schema changes may drop, delete and convert data
 	RefuseBreaks bool // schema changes must break nothing
+	AllowLifts   bool // policies and labels may end a require for a group's copies
 	// Nodes or Copies replace those of each group's file, because a folder may be for several clusters.
 	Nodes  []string
 	Copies int

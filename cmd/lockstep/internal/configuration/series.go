@@ -115,7 +115,7 @@ func (o *object) expandedFor(s series.Series, group string) *object {
 	})
 }
 
-// adopted returns the file of a series' group as it applies to one that was created alone. That can't get labels.
+// adopted returns the file of a series' group as it applies to one that was created alone. That keeps its own labels.
 func (p *Plan) adopted(file, existing *object) *object {
 	if file.series == "" || existing == nil {
 		return file

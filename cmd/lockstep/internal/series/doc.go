@@ -1,6 +1,6 @@
 // Package series knows the groups that share one database, such as shop-00 to shop-15, and the patterns that name them.
 //
-// Nodes take them for ordinary groups. lockstep apply gives each one two labels, which never change: the series'
+// Nodes take them for ordinary groups. lockstep apply gives each one two labels, which it never changes: the series'
 // name and its count. So a command can tell an unfinished series from a smaller one, and notices a missing group.
 //
 // # How it meets other features

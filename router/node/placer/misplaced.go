@@ -1,0 +1,115 @@
+package placer
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/policy"
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+)
+
+// misplacement is what is wrong with the places of one group's copies.
+type misplacement struct {
+	forbidden []policy.Misplaced
+	crowded   *policy.Misplaced // one of the votes that could leave the zone with the majority
+}
+
+// misplacements has an element for each of the catalog's groups.
+func (pl *Placer) misplacements(cat *catalog.Catalog) []misplacement {
+	set, nodes, now := pl.PolicySet(), pl.NodesForCopies(cat), pl.Self.Clock.Now().UTC()
+	all := make([]misplacement, len(cat.Groups))
+	for i, g := range cat.Groups {
+		in := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}}
+		replicas := cat.Replicas(g.Name)
+		for j, n := range nodes {
+			c := policy.Candidate{Node: n}
+			if p, has := cat.Replica(g.Name, cat.Nodes[j].ID); has {
+				c.Partition = lastingPartition(p, replicas)
+			}
+			in.Candidates = append(in.Candidates, c)
+		}
+		in.Recount()
+		for _, m := range set.Misplaced(in) {
+			if m.Ban != nil {
+				all[i].forbidden = append(all[i].forbidden, m)
+			} else if all[i].crowded == nil {
+				all[i].crowded = &m
+			}
+		}
+	}
+	return all
+}
+
+// lastingPartition describes a replica. One that is on its way out still has data, but its vote doesn't count.
+func lastingPartition(p catalog.Replica, all []catalog.Replica) *policy.Partition {
+	isReplaced := slices.ContainsFunc(all, func(other catalog.Replica) bool { return other.Replaces == p.Node })
+	part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
+	switch {
+	case p.Kind == catalog.KindWitness:
+		part.Role = policy.RoleWitness
+	case p.Kind == catalog.KindStandby, p.Leaving, p.Away, isReplaced:
+		part.Role = policy.RoleStandby
+	}
+	return part
+}
+
+// Troubles names the copies that should move, and the policies that need an edit.
+func (pl *Placer) Troubles(cat *catalog.Catalog) (troubles []api.Trouble) {
+	const heals = "; with moves=heal this happens by itself, and lockstep partition moves says what it waits for"
+	for i, found := range pl.misplacements(cat) {
+		group := cat.Groups[i].Name
+		for _, m := range found.forbidden {
+			troubles = append(troubles, api.Trouble{
+				Severity: api.Warning, Node: m.Node, Group: group,
+				What:    fmt.Sprintf("%s has a copy of %s, but %s", m.Node, group, m.Ban),
+				Affects: "the group's data is stored where its policy forbids that",
+				Do:      fmt.Sprintf("lockstep partition move %s --from %s --to NODE moves it", group, m.Node) + heals,
+			})
+		}
+		if m := found.crowded; m != nil {
+			troubles = append(troubles, api.Trouble{
+				Severity: api.Warning, Group: group,
+				What:    fmt.Sprintf("the majority of the votes of %s is in the %s %s, although %s could take one", group, m.Label, m.Value, m.To),
+				Affects: fmt.Sprintf("the group stops if that %s fails", m.Label),
+				Do:      fmt.Sprintf("lockstep partition move %s --from %s --to %s moves a copy", group, m.Node, m.To) + heals,
+			})
+		}
+	}
+	return append(troubles, pl.NeededEdits()...)
+}
+
+// misplacedMetrics exports the same findings at each scrape.
+type misplacedMetrics struct {
+	placer             *Placer
+	forbidden, crowded *prometheus.Desc
+}
+
+func newMisplacedMetrics(pl *Placer) *misplacedMetrics {
+	return &misplacedMetrics{
+		placer:    pl,
+		forbidden: prometheus.NewDesc("lockstep_group_copies_forbidden", "Copies on nodes that the require of the group's policy excludes.", []string{"group"}, nil),
+		crowded:   prometheus.NewDesc("lockstep_group_majority_in_one_zone", "1 if one zone has the majority of the votes, although the nodes allow better.", []string{"group"}, nil),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (m *misplacedMetrics) Describe(ch chan<- *prometheus.Desc) {
+	ch <- m.forbidden
+	ch <- m.crowded
+}
+
+// Collect implements prometheus.Collector.
+func (m *misplacedMetrics) Collect(ch chan<- prometheus.Metric) {
+	cat := m.placer.Catalog.Current()
+	for i, found := range m.placer.misplacements(cat) {
+		crowded := 0.0
+		if found.crowded != nil {
+			crowded = 1
+		}
+		ch <- prometheus.MustNewConstMetric(m.forbidden, prometheus.GaugeValue, float64(len(found.forbidden)), cat.Groups[i].Name)
+		ch <- prometheus.MustNewConstMetric(m.crowded, prometheus.GaugeValue, crowded, cat.Groups[i].Name)
+	}
+}
