@@ -119,6 +119,10 @@ func (c *fakeCluster) Trust(_ context.Context, group, node string) (api.GroupSta
 	return api.GroupStatus{Name: group, Primary: node, Partitions: []api.PartitionStatus{}}, nil
 }
 
+func (c *fakeCluster) ReleasePrimary(_ context.Context, group string) (api.GroupStatus, error) {
+	return api.GroupStatus{Name: group, Primary: "n1", Partitions: []api.PartitionStatus{}}, nil
+}
+
 func (c *fakeCluster) HandOver(_ context.Context, group, node string) (api.Handover, error) {
 	h := api.Handover{GroupStatus: api.GroupStatus{Name: group, Primary: node, Partitions: []api.PartitionStatus{}}, From: "n1"}
 	switch node {

@@ -1336,9 +1336,17 @@ paths:
       tags: [groups]
       operationId: handOver
       summary: 'Hand over to another primary; requests wait meanwhile, and none is lost'
+      description: From format 10 on, this also pins the primary, unless the catalog has no majority. The answer shows that in `pinned`.
       requestBody: {$ref: '#/components/requestBodies/NodeNameRequest'}
       responses:
         '200': {description: The check passed, content: {application/json: {schema: {$ref: '#/components/schemas/Handover'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    delete:
+      tags: [groups]
+      operationId: releasePrimary
+      summary: End the pin of a handover, so that spreading may move the primary
+      responses:
+        '200': {description: The primary is not pinned, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/partitions:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
@@ -3664,6 +3672,7 @@ components:
         reason: {type: string}
         wanted: {type: string, description: 'The node that the policies want as primary, if it is not the current one. `wanted_why` explains the difference'}
         wanted_why: {type: string}
+        pinned: {type: string, description: The node that an operator has chosen as primary and not released}
         tasks: {type: array, items: {$ref: '#/components/schemas/TaskBrief'}, description: 'A limited number of tasks that have or need a holder'}
     GroupFault:
       type: object
@@ -3960,6 +3969,7 @@ components:
         reason: {type: string}
         wanted: {type: string, description: 'The node that the policies want as primary, if it is not the current one. `wanted_why` explains the difference'}
         wanted_why: {type: string}
+        pinned: {type: string, description: The node that an operator has chosen as primary and not released}
         tasks: {type: array, items: {$ref: '#/components/schemas/TaskBrief'}, description: 'A limited number of tasks that have or need a holder'}
         from: {type: string, description: 'The previous primary'}
         changed: {type: boolean, description: 'False if the node was already primary'}

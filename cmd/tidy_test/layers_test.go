@@ -71,6 +71,7 @@ var layers = []string{
 	"router/node", // the composition root
 	"router/node/internal/erasure",
 	"router/node/internal/shipping",
+	"router/node/internal/primaries",
 	"router/node/internal/mover",
 	"router/node/internal/heal",
 	"router/node/nodetest",

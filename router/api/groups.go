@@ -24,6 +24,8 @@ type GroupStatus struct {
 	Name     string `json:"name"`
 	Primary  string `json:"primary"` // a node's name; empty while there is none
 	Revision uint64 `json:"revision"`
+	// Pinned is the node that an operator has chosen as primary and not released.
+	Pinned string `json:"pinned,omitempty"`
 	// Incarnation counts how often the group was rebuilt from one of its replicas.
 	Incarnation      uint64 `json:"incarnation,omitempty"`
 	SchemaVersion    uint64 `json:"schema_version"`

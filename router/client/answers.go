@@ -178,7 +178,8 @@ type GroupStatus struct {
 	Partitions []PartitionStatus `json:"partitions"`
 	Status     string            `json:"status"` // available, degraded, no_primary, no_quorum or held
 	Reason     string            `json:"reason"`
-	Wanted     string            `json:"wanted"` // the primary that the policies want, if it is another node
+	Wanted     string            `json:"wanted"`           // the primary that the policies want, if it is another node
+	Pinned     string            `json:"pinned,omitempty"` // the primary that an operator has chosen and not released
 	Tasks      []TaskBrief       `json:"tasks"`
 
 	SchemaChange *SchemaChange `json:"schema_change,omitempty"` // nil: none is in progress

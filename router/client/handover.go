@@ -14,13 +14,14 @@ type Handover struct {
 	From    string  `json:"from"`     // the previous primary
 	Changed bool    `json:"changed"`  // false: the node was already primary
 	Pause   float64 `json:"pause_ms"` // how long transactions waited, in milliseconds
+	Pinned  string  `json:"pinned"`   // the node that the primary is pinned to; empty: none
 
 	// Raw is the document as it was received: the group's, with these members.
 	Raw json.RawMessage `json:"-"`
 }
 
 // HandOver makes the copy on a node the group's primary and returns when that is done. No request
-// fails because of it. If the node is already primary, nothing changes.
+// fails because of it. The primary stays pinned to the node until ReleasePrimary.
 func (c *Client) HandOver(ctx context.Context, group, node string) (*Handover, error) {
 	body, err := Marshal(map[string]string{"node": node})
 	if err != nil {
@@ -35,4 +36,13 @@ func (c *Client) HandOver(ctx context.Context, group, node string) (*Handover, e
 	}
 	h := &Handover{Raw: a.body}
 	return h, a.decode(h)
+}
+
+// ReleasePrimary ends the pin of a handover, so that spreading may move the primary. It returns the group's document.
+func (c *Client) ReleasePrimary(ctx context.Context, group string) (json.RawMessage, error) {
+	a, err := c.do(ctx, &call{method: http.MethodDelete, path: groupPath(group, "primary"), write: true})
+	if err != nil {
+		return nil, err
+	}
+	return a.body, nil
 }

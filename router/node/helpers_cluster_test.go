@@ -47,6 +47,7 @@ func baseConfig(name, dir string, join ...string) node.Config {
 	cfg := node.Defaults()
 	cfg.Name, cfg.Data = name, filepath.Join(dir, name)
 	cfg.Bootstrap, cfg.Join = len(join) == 0, join
+	cfg.Overrides.NoSpreading = true // many tests look up a primary, and rely on it later
 	return cfg
 }
 

@@ -224,6 +224,7 @@ PATCH /v1/groups/bank/partitions/n3  {"kind": "data"}
 DELETE /v1/groups/bank/partitions/n3
 POST /v1/groups/bank/primary  {"node": "n2"}
 POST /v1/groups/bank/primary  {"node": "n1"}
+DELETE /v1/groups/bank/primary
 POST /v1/groups/bank/trust  {"node": "n1"}
 POST /v1/groups/bank/skip  {"revision": 2, "reason": "none"}
 GET /v1/groups/bank/repair

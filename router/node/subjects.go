@@ -11,6 +11,7 @@ import (
 	"lockstep/router/node/certs"
 	"lockstep/router/node/due"
 	"lockstep/router/node/internal/erasure"
+	"lockstep/router/node/internal/primaries"
 	"lockstep/router/node/internal/salvage"
 	"lockstep/router/node/internal/shipping"
 	"lockstep/router/node/internal/subject"
@@ -50,6 +51,10 @@ func (n *Node) listSubjects() subject.List {
 		n.authority.RoleSubject(),
 		n.certs.Subject(certs.Cluster{Catalog: n.catalog, Admin: n.admin, Monitor: n.monitor, Remote: n.remote}),
 		n.authority.LeaseSubject(),
+		primaries.Subject(primaries.Deps{
+			Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Placer: n.placer,
+			Leadership: n.leadership, Fenced: n.sites.Fenced,
+		}),
 	)
 }
 

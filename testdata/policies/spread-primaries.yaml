@@ -1,5 +1,6 @@
-# Each node leads about the same number of groups. A primary only moves if that
-# reduces a difference of two or more groups, so the placement settles.
+# Primaries spread without a policy. This one does it with a score, so that you can
+# weigh it against other preferences. A primary only moves if that reduces a
+# difference of two or more groups.
 policy: spread-primaries
 task: primary
 require:

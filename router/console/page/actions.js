@@ -132,7 +132,7 @@ async function reversal(group, node) {
     return "Can't check whether a policy will move the primary again: " + refused.problem.detail;
   }
   const [own, best] = [node, e.best].map(name => e.candidates?.find(c => c.node === name));
-  if (!own || !best) return null;
+  if (!own || !best || e.yields_to_pin && own.eligible) return null;
   const lead = best.score - own.score, rounding = 1e-9;
   if (own.eligible && (lead <= 0 || lead + rounding < (e.margin ?? 0))) return null;
   const when = own.eligible && e.hold ? `after its hold time of ${e.hold}` : "within seconds";

@@ -329,6 +329,9 @@ func (adm *Admin) saveProgress(ctx context.Context, group string) error {
 	}
 	steps := append(raise("revision", "revision_known"), raise("epoch", "epoch_known")...)
 	params := map[string]any{"revision": catalog.RevisionCounter + group, "revision_at": r.Revision, "epoch": catalog.EpochCounter + group, "epoch_at": r.Epoch}
+	// Nor may the new group inherit the pin of the primary.
+	steps = append(steps, step{"delete": step{"table": "counters", "key": []string{"params.pin"}, "optional": true}})
+	params["pin"] = catalog.PinCounter + group
 	if cat.Format >= engine.FormatSafety {
 		params["now"] = adm.Self.Clock.Now().UnixMilli()
 		for _, shard := range g.Logs() {

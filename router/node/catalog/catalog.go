@@ -69,4 +69,6 @@ type Catalog struct {
 	// deletedAt has the values of DeletedCounter, by shard.
 	deletedAt map[uint64]time.Time
 	marks     map[string]uint64 // by the names of groups; see StandbyMark
+
+	pins map[string]txlog.NodeID // by the names of groups; see pins.go
 }

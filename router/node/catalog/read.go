@@ -69,6 +69,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.addReached(row)
 		c.addCreated(row)
 		c.addMark(row)
+		c.addPin(row)
 		c.addParted(row)
 		c.addDeletedAt(row)
 		return c.addRemovedData(row)

@@ -56,6 +56,8 @@ type Overrides struct {
 	// NoSuccessor reports that the whole cluster is stopping. A node then hands over neither groups nor
 	// tasks, for which the last nodes would wait in vain.
 	NoSuccessor func() bool
+	// NoSpreading leaves primaries where they are, for tests that depend on that.
+	NoSpreading bool
 	// ElectionTicks replaces the profile's value unless it is 0. Tests raise it so that a busy
 	// machine causes no elections.
 	ElectionTicks uint64

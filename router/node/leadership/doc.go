@@ -9,6 +9,8 @@
 // new requests wait in the routers (order.Orderer.Pause), then go straight to the new primary. None
 // is rejected or left in doubt, because nothing is in flight during the change.
 //
+// An operator's handover also pins the primary in the catalog, so that spreading leaves it there (pin.go).
+//
 // The package never evaluates policies or changes a group's members. Failover after a crash doesn't
 // depend on it.
 package leadership

@@ -55,7 +55,7 @@ type (
 	}
 )
 
-// HandOver makes the named node the group's primary. It can be called on any node.
+// HandOver makes the named node the group's primary, and pins it there. It can be called on any node.
 func (ld *Leadership) HandOver(ctx context.Context, group, name string) (api.Handover, error) {
 	row, ok := ld.Catalog.Current().NodeNamed(name)
 	if !ok {
@@ -76,6 +76,7 @@ func (ld *Leadership) HandOver(ctx context.Context, group, name string) (api.Han
 			case a.Code != "":
 				return api.Handover{}, &api.Problem{Code: a.Code, Group: group, Detail: a.Detail}
 			case !a.Elsewhere:
+				ld.pin(ctx, group, row)
 				return ld.handedOver(group, leader, row, &a), nil
 			}
 		}
@@ -196,6 +197,11 @@ var ErrNotPrimary = errors.New("this node is not the group's primary")
 // MakePrimary hands a group that this node leads to another node, and returns how long transactions
 // waited. An *api.Problem explains why that node can't lead. Every handover uses this function.
 func (ld *Leadership) MakePrimary(ctx context.Context, c *replica.Replica, to txlog.NodeID) (paused time.Duration, err error) {
+	return ld.MakePrimaryBecause(ctx, c, to, ld.Self.Config.Name+" handed over by plan")
+}
+
+// MakePrimaryBecause is MakePrimary with the reason that the successor records, unless a stop, a drain or a policy gives one.
+func (ld *Leadership) MakePrimaryBecause(ctx context.Context, c *replica.Replica, to txlog.NodeID, why string) (paused time.Duration, err error) {
 	slot := replica.Local[handoverSlot](c).channel()
 	select {
 	case slot <- struct{}{}:
@@ -211,7 +217,7 @@ func (ld *Leadership) MakePrimary(ctx context.Context, c *replica.Replica, to tx
 		if err := ld.checkSuccessor(ctx, c, to); err != nil {
 			return 0, err
 		}
-		ld.announce(ctx, c, to)
+		ld.announce(ctx, c, to, why)
 		if paused, err = ld.transfer(ctx, c, to); err == nil {
 			ld.Self.Log.Info("a group was handed over", "group", c.Group, "to", name, "milliseconds", float64(paused.Microseconds())/1000)
 			return paused, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
@@ -38,7 +39,9 @@ type Peers interface {
 type Catalog interface {
 	CatchUp(ctx context.Context) error
 	Current() *catalog.Catalog
+	Execute(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
 	IsDraining(id txlog.NodeID) bool
+	Refresh()
 }
 
 // Replicas is implemented by replica.Set.

@@ -177,8 +177,8 @@ func (a *announcements) of(from txlog.NodeID) (announcement, bool) {
 
 // announce sends the reason for a handover to the successor. If the message is lost, the successor
 // records a less specific reason.
-func (ld *Leadership) announce(ctx context.Context, c *replica.Replica, to txlog.NodeID) {
-	notice := announcement{Group: c.Group, Reason: entry.ReasonNormal, Text: ld.Self.Config.Name + " handed over by plan"}
+func (ld *Leadership) announce(ctx context.Context, c *replica.Replica, to txlog.NodeID, text string) {
+	notice := announcement{Group: c.Group, Reason: entry.ReasonNormal, Text: text}
 	row, _ := ld.Catalog.Current().Node(ld.Self.ID)
 	switch why := PreferenceOf(c); {
 	case ld.Self.Draining.Load():

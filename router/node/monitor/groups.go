@@ -128,7 +128,7 @@ func (mon *Monitor) LowDisks(cat *catalog.Catalog, group string) (names []string
 
 // GroupStatus derives a group's status from the reports of its replicas.
 func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus {
-	s := api.GroupStatus{Name: g.Name, Labels: g.Labels}
+	s := api.GroupStatus{Name: g.Name, Labels: g.Labels, Pinned: cat.Pinned(g.Name)}
 	var primary txlog.NodeID
 	var term uint64
 	reports := map[txlog.NodeID]ReplicaReport{}

@@ -106,15 +106,15 @@ type NodeReport struct {
 	// Subjects has the data of the services that have no field here, by their names.
 	Subjects map[string]json.RawMessage `json:"subjects,omitempty"`
 
-	Primaries int64 `json:"-"` // the number of Groups that it leads; see count
+	Primaries int64 `json:"-"` // the number of Groups that it leads, without the catalog; see count
 }
 
 // count sets Primaries once, so that it isn't counted again for each group.
 func (r *NodeReport) count(id txlog.NodeID) {
 	r.Primaries = 0
 	self := id.String()
-	for _, g := range r.Groups {
-		if g.Leader == self {
+	for name, g := range r.Groups {
+		if g.Leader == self && name != catalog.SystemGroup {
 			r.Primaries++
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -24,6 +25,8 @@ type explained struct {
 	// Seen is the node whose view was used: the group's primary, if it answers.
 	Seen string `json:"seen_by"`
 	Note string `json:"note,omitempty"`
+	// YieldsToPin means that the policy only spreads primaries, so it leaves a pinned one alone.
+	YieldsToPin bool `json:"yields_to_pin,omitempty"`
 }
 
 // Explain reports which node would hold a task, and why. It asks the node that decides: the group's primary,
@@ -85,7 +88,12 @@ func (pl *Placer) explain(q *policy.Question, in *policy.Input, note string) (js
 	if problems != nil {
 		return nil, catalog.InvalidDocument("the question", problems)
 	}
-	return api.Marshal(explained{e, pl.Self.Config.Name, note})
+	cat := pl.Catalog.Current()
+	yields := q.Task == policy.TaskPrimary && cat.Format >= engine.FormatSafety && pl.PolicySet().DependsOnCounts(in)
+	if pinned := cat.Pinned(q.Group); yields && pinned != "" {
+		note = strings.Trim(note+"; the primary is pinned to "+pinned+", so counts don't move it", "; ")
+	}
+	return api.Marshal(explained{e, pl.Self.Config.Name, note, yields})
 }
 
 // question parses a question and returns it with the local input for its task.

@@ -119,6 +119,9 @@ func (sup *Supervisor) supervise(c *replica.Replica, wakes uint64) {
 		leader.Since = time.UnixMilli(t.SinceMillis)
 	}
 	plan := placement.Make(sup.Placer.PolicySet(), in, leader, sup.groupTasks(cat, c, in, held), held)
+	if plan.Primary != nil && sup.isLeftToSpreading(cat, *in) {
+		plan.Primary = nil
+	}
 	for _, f := range plan.Failed {
 		sup.Placer.CountFailures(f.Policy, c.Group, f.Task, f.Expressions)
 	}
@@ -134,6 +137,12 @@ func (sup *Supervisor) supervise(c *replica.Replica, wakes uint64) {
 		})
 	}
 	sup.movePrimary(cat, c, in, plan.Primary)
+}
+
+// isLeftToSpreading reports whether the catalog's leader decides on a group's primary, because that depends on all other groups.
+func (sup *Supervisor) isLeftToSpreading(cat *catalog.Catalog, in policy.Input) bool {
+	in.Task, in.Holders = policy.Task{Name: policy.TaskPrimary}, []policy.Holder{{Node: sup.Self.Config.Name}}
+	return cat.Format >= engine.FormatSafety && sup.Placer.PolicySet().DependsOnCounts(&in)
 }
 
 // dueAssignments drops the assignments that must wait. A stopping node releases its tasks itself

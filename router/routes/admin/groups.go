@@ -29,6 +29,8 @@ type Groups interface {
 	// HandOver makes a node's replica the primary and waits until it is. Requests wait during the
 	// handover; none is refused or lost.
 	HandOver(ctx context.Context, group, node string) (api.Handover, error)
+	// ReleasePrimary ends the pin that a handover has set.
+	ReleasePrimary(ctx context.Context, group string) (api.GroupStatus, error)
 }
 
 // Settings manages group settings.
@@ -57,6 +59,7 @@ func groupRoutes(groups Groups, settings Settings) []router.Route {
 		}},
 		{Name: "primary", Path: "/v1/groups/{group}/primary", Where: router.KnownGroup, Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.handOver)},
+			{Verb: router.DELETE, Needs: router.MayOperate, Serve: timed(h.release)},
 		}},
 		{Name: "settings", Path: "/v1/groups/{group}/settings", Where: router.KnownGroup, Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Serve: timed(h.getSettings)},
@@ -148,6 +151,10 @@ func (h groupHandlers) handOver(ctx context.Context, rq *router.Request) *api.Pr
 		return p
 	}
 	return rq.Reply(h.groups.HandOver(ctx, rq.Group, wish.Node))
+}
+
+func (h groupHandlers) release(ctx context.Context, rq *router.Request) *api.Problem {
+	return rq.Reply(h.groups.ReleasePrimary(ctx, rq.Group))
 }
 
 func (h groupHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {

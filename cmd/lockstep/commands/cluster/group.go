@@ -21,7 +21,7 @@ import (
 func groupCommand(a *cli.App) *cobra.Command {
 	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups",
 		groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a),
-		salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a), groupLabel(a), groupErase(a), groupFor(a))
+		salvageCommand(a), groupRepair(a), groupHandover(a), groupRelease(a), groupSettings(a), groupLabel(a), groupErase(a), groupFor(a))
 }
 
 func groupCreate(a *cli.App) *cobra.Command {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,10 @@ func groupHandover(a *cli.App) *cobra.Command {
 		Long: `Make the copy on NODE the group's primary and wait until it is. The current primary lets
 it catch up, finishes running requests, and has it elected. New requests wait for a few
 milliseconds; none is refused. If NODE can't lead, the command fails with the reason.
-If NODE is already the primary, nothing changes.
+
+The primary is then pinned to NODE, also if it was there already: spreading leaves it alone,
+and it returns there after a failover or a drain. lockstep group release ends that.
+The column PINNED TO lacks NODE if the catalog had no majority, or before format 10.
 
 If a policy prefers another node, it moves the primary again, and the command warns you.
 Change the policy to keep the primary on NODE.`,
@@ -52,6 +56,45 @@ Change the policy to keep the primary on NODE.`,
 	return c
 }
 
+func groupRelease(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "release GROUP",
+		Short: "Let the primary move again after a handover",
+		Long: `End the pin that lockstep group handover has set. The primary stays where it is, until
+spreading or a policy moves it. If it isn't pinned, nothing changes.`,
+		Example: `  lockstep group release bank`,
+		Args:    cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "releasing the primary of " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.ReleasePrimary(ctx, args[0])
+		},
+		Table: command.Table(func(w io.Writer, g client.GroupStatus) error {
+			_, err := fmt.Fprintf(w, "the primary of %s is not pinned\n", g.Name)
+			return err
+		}),
+	})
+}
+
+// writePins adds a line below a table of groups for the primaries that are pinned.
+func writePins(w io.Writer, groups []client.GroupStatus) error {
+	const most = 20
+	var pins []string
+	for _, g := range groups {
+		if g.Pinned != "" {
+			pins = append(pins, g.Name+" to "+g.Pinned)
+		}
+	}
+	if len(pins) == 0 {
+		return nil
+	}
+	if len(pins) > most {
+		pins = append(pins[:most], fmt.Sprintf("and %d more (-o json lists all)", len(pins)-most))
+	}
+	_, err := fmt.Fprintf(w, "\nPinned primaries: %s. To end a pin: lockstep group release GROUP\n", strings.Join(pins, ", "))
+	return err
+}
+
 // warnOfReversal warns if a policy will undo a handover.
 func warnOfReversal(ctx context.Context, a *cli.App, cl *client.Client, h *client.Handover) {
 	question, err := json.Marshal(map[string]string{"group": h.Group, "task": "primary"})
@@ -59,7 +102,10 @@ func warnOfReversal(ctx context.Context, a *cli.App, cl *client.Client, h *clien
 		return
 	}
 	doc, err := cl.Explain(ctx, question)
-	var e policy.Explanation
+	var e struct {
+		policy.Explanation
+		YieldsToPin bool `json:"yields_to_pin"`
+	}
 	if err == nil {
 		err = json.Unmarshal(doc, &e)
 	}
@@ -67,7 +113,7 @@ func warnOfReversal(ctx context.Context, a *cli.App, cl *client.Client, h *clien
 		fmt.Fprintf(a.Err, "warning: can't check whether a policy will move the primary again: %v\n", err)
 		return
 	}
-	if when := reversal(&e, h.Primary); when != "" {
+	if when := reversal(&e.Explanation, h.Primary); when != "" && !(e.YieldsToPin && h.Pinned == h.Primary) {
 		fmt.Fprintf(a.Err, "warning: the policy %s will move the primary to %s %s. Change the policy to keep it on %s; see lockstep policy explain primary --group %s\n",
 			e.Policy, e.Best, when, h.Primary, h.Group)
 	}
@@ -92,11 +138,11 @@ func reversal(e *policy.Explanation, node string) string {
 }
 
 func handoverTable(w io.Writer, h *client.Handover) error {
-	t := cli.NewTable(w, "GROUP", "PRIMARY", "FROM", "REQUESTS WAITED")
+	t := cli.NewTable(w, "GROUP", "PRIMARY", "FROM", "REQUESTS WAITED", "PINNED TO")
 	waited := "already primary"
 	if h.Changed {
 		waited = fmt.Sprintf("%.1f ms", h.Pause)
 	}
-	t.Add(h.Group, h.Primary, h.From, waited)
+	t.Add(h.Group, h.Primary, h.From, waited, h.Pinned)
 	return t.Write(w)
 }

@@ -9,6 +9,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/policy"
+	"lockstep/router/client"
 )
 
 // A witness has no data, so it must not look like a data replica.
@@ -68,5 +69,13 @@ func TestHandoverPredictsAReversal(t *testing.T) {
 		if got := reversal(&e, node); got != want {
 			t.Errorf("%s: got %q, want %q", node, got, want)
 		}
+	}
+}
+
+func TestStatusNamesPinnedPrimaries(t *testing.T) {
+	var out bytes.Buffer
+	err := writePins(&out, []client.GroupStatus{{Name: "bank", Primary: "n1", Pinned: "n2"}, {Name: "shop", Primary: "n1"}})
+	if want := "\nPinned primaries: bank to n2. To end a pin: lockstep group release GROUP\n"; err != nil || out.String() != want {
+		t.Errorf("%q (%v), want %q", &out, err, want)
 	}
 }

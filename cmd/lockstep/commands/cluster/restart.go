@@ -24,6 +24,7 @@ const restartHelp = `Restart all nodes, or the named ones, one at a time. For ea
 and the catalog can do without it, drain it, run the command, wait until it runs in a new
 process and has caught up, undrain it, and wait until tasks with several holders are as healthy
 as before. At the end, compare the copies. A node that was drained before stays drained.
+The primaries spread again by themselves, half a minute after the last node.
 
 No shell runs the command. Spaces separate its words, and quotes keep them together. {node}
 is the node's name, and {host} the host of its HTTP address. The command also gets them as

@@ -116,7 +116,7 @@ func statusTable(w io.Writer, s *client.Status, hidden bool) error {
 			}
 		}
 	}
-	return errors.Join(writeMoves(w, s), writeInDoubt(w, s), writeDivergences(w, s), cli.WriteTroubles(w, s.Troubles))
+	return errors.Join(writePins(w, s.Groups), writeMoves(w, s), writeInDoubt(w, s), writeDivergences(w, s), cli.WriteTroubles(w, s.Troubles))
 }
 
 func writeMoves(w io.Writer, s *client.Status) error {
