@@ -116,6 +116,7 @@ var layers = []string{
 	"router/node/chronicle",
 	"router/node/lastcopy",
 	"router/node/plan",
+	"router/node/internal/target",
 	"router/routes/...",
 	"router/internal/callroutes",
 	"router/internal/certroutes",

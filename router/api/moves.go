@@ -8,6 +8,7 @@ import (
 // Why a copy moves.
 const (
 	CauseHeal     = "heal"     // its node is silent
+	CausePolicy   = "policy"   // its policy forbids its node, or its zone has the majority
 	CauseBalance  = "balance"  // the policies prefer another node
 	CauseOperator = "operator" // a command asked for it, such as a drain
 )

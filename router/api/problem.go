@@ -130,6 +130,8 @@ var rules = [...]rule{
 	{"quorum_at_risk", 409, "The group would be left without a majority", false, notApplied, false},
 	{"last_copy", 409, "It is the group's last copy", false, notApplied, false},
 	{"too_few_nodes", 409, "There are too few nodes", false, notApplied, false},
+	{"no_room", 409, "The node's disk has no room for the copy", false, notApplied, false},
+	{"policy_forbids", 409, "A policy excludes the node", false, notApplied, false},
 	{"compacted", 410, "The requested changes are no longer kept", false, notApplied, false},
 	{"changed", 412, "It has changed since it was read", false, notApplied, false},
 	{"too_large", 413, "The request is too large", false, notApplied, false},

@@ -76,6 +76,8 @@ var nextSteps = map[string][]string{
 	"no_copy":                {"Start a node that has a copy, if one is left. " + seeCopies},
 	"quorum_at_risk":         {"Bring other copies back first. " + seeCopies},
 	"last_copy":              {"To add another copy first: lockstep partition add GROUP NODE"},
+	"no_room":                {seeNodes},
+	"policy_forbids":         {seeNodes},
 	"too_few_nodes":          {seeNodes},
 	"compacted":              {"To start at a later revision, add --from REVISION", "To see the group's revision: lockstep group get GROUP"},
 	"changed":                {"Read it again, and repeat the command. " + seeHelp},

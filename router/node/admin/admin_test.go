@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"lockstep/engine/outcome"
+	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
@@ -96,12 +97,13 @@ func (m fixedReports) ReportOf(id txlog.NodeID) (monitor.NodeReport, bool) {
 type plannedOnce struct {
 	fakeCatalog
 	Placer
+	policies       *policy.Set
 	planned, basis *catalog.Catalog
 }
 
-func (p *plannedOnce) RankedCluster(cat *catalog.Catalog, _ map[string]string) *plan.Cluster {
+func (p *plannedOnce) Cluster(cat *catalog.Catalog) *plan.Cluster {
 	p.planned = cat
-	return &plan.Cluster{Nodes: []plan.Node{{ID: 1, Name: "n1", Available: true}}}
+	return &plan.Cluster{Policies: p.policies, Nodes: []plan.Node{{ID: 1, Name: "n1", Available: true}}}
 }
 
 func (p *plannedOnce) Execute(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {
@@ -111,12 +113,19 @@ func (p *plannedOnce) Execute(_ context.Context, basis *catalog.Catalog, _ []byt
 
 // The catalog can refuse a change from before a failover only if it knows what that was planned with.
 func TestAChangeNamesTheCatalogOfItsPlan(t *testing.T) {
+	compiler, err := policy.NewCompiler()
+	if err != nil {
+		t.Fatal(err)
+	}
 	p := &plannedOnce{}
+	if p.policies, err = compiler.NewSet(); err != nil {
+		t.Fatal(err)
+	}
 	adm := New(Deps{Catalog: p, Placer: p, Monitor: fixedReports{}})
 	if _, _, err := adm.CreateGroup(t.Context(), api.GroupSpec{Name: "bank", Nodes: []string{"n1"}}); p.basis == nil || p.basis != p.planned {
 		t.Errorf("a new group has another basis than its plan: %v", err)
 	}
-	_, err := adm.Change(t.Context(), func(cat *catalog.Catalog) (map[string]any, error) {
+	_, err = adm.Change(t.Context(), func(cat *catalog.Catalog) (map[string]any, error) {
 		p.planned = cat
 		return catalog.Call("drain_node", nil), nil
 	})

@@ -109,7 +109,7 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 	if adm.isArriving(cat, g, old) {
 		return adm.redirectMove(ctx, sys, cat, g, old)
 	}
-	c := adm.Placer.RankedCluster(cat, nil)
+	c := adm.Placer.Cluster(cat)
 	to, reason := adm.destination(cat, c, g, row, row)
 	if reason != "" {
 		return reason, nil

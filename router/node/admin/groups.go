@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/clusterbackup"
 	"lockstep/router/node/config"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
@@ -103,19 +101,12 @@ func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec, bytes in
 	if err := checkSettingsFormat(cat, spec.Name, spec.Settings); err != nil {
 		return nil, prefixPointers(err, "/settings")
 	}
-	c := adm.Placer.RankedCluster(cat, spec.Labels)
-	chosen, refusal := c.On(spec.Name, spec.Nodes)
+	c := adm.Placer.Cluster(cat)
+	c.Overrule = spec.OverrulePolicy
+	g := plan.Group{Name: spec.Name, Labels: spec.Labels, Bytes: bytes}
+	chosen, refusal := c.On(g, spec.Nodes)
 	if len(spec.Nodes) == 0 {
-		chosen, refusal = c.New(spec.Name, spec.Copies)
-	}
-	if refusal != nil && len(spec.Nodes) == 0 && isBeingRestored(cat, spec.Name) {
-		// The restored policies were written for other nodes, and must not keep the data from coming back.
-		why := refusal.Detail
-		relaxPolicies(c)
-		chosen, refusal = c.New(spec.Name, spec.Copies)
-		if refusal == nil {
-			adm.Self.Log.Warn("a restored group gets copies on nodes that a policy excludes", "group", spec.Name, "why", why)
-		}
+		chosen, refusal = c.New(g, spec.Copies)
 	}
 	switch {
 	case refusal != nil && (refusal.Code == plan.NotFound || spec.Copies > len(cat.Nodes)):
@@ -129,32 +120,6 @@ func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec, bytes in
 		nodes = append(nodes, row)
 	}
 	return nodes, nil
-}
-
-// isBeingRestored reports whether a group is part of the cluster's unfinished restore.
-func isBeingRestored(cat *catalog.Catalog, group string) bool {
-	if cat.Restore.Status != api.Restoring {
-		return false
-	}
-	p, err := clusterbackup.DecodePoint([]byte(cat.Restore.Point))
-	if err != nil {
-		return false // the restore reports that
-	}
-	_, has := p.Group(group)
-	return has
-}
-
-// relaxPolicies makes the nodes that policies exclude the last choice.
-func relaxPolicies(c *plan.Cluster) {
-	strict := c.Rank
-	c.Rank = func(g *plan.Group, from uint64) plan.Ranking {
-		r := strict(g, from)
-		for node := range r.Refused {
-			r.Scores[node] = math.Inf(-1)
-		}
-		r.Refused = nil
-		return r
-	}
 }
 
 // existing handles a request to create an existing group. It succeeds if the group matches the

@@ -63,10 +63,10 @@ func withoutIdleMoves(cat *catalog.Catalog, stored []byte) ([]byte, error) {
 	return json.Marshal(texts)
 }
 
-// isBalancedAway reports whether balancing has begun to take a copy from a node since a revision.
+// isBalancedAway reports whether balancing or a policy has begun to take a copy from a node since a revision.
 // It does that only after the change that has put the copy there is complete.
 func isBalancedAway(cat *catalog.Catalog, group, node string, since uint64) bool {
 	return slices.ContainsFunc(cat.Moves.ByGroup[group], func(m catalog.Move) bool {
-		return m.ID > since && m.Cause == api.CauseBalance && cat.NodeName(m.From) == node
+		return m.ID > since && m.Cause != api.CauseHeal && cat.NodeName(m.From) == node
 	})
 }

@@ -76,7 +76,6 @@ type Monitor interface {
 // Placer is implemented by placer.Placer.
 type Placer interface {
 	Cluster(cat *catalog.Catalog) *plan.Cluster
-	RankedCluster(cat *catalog.Catalog, labels map[string]string) *plan.Cluster
 }
 
 // Supervisor is implemented by supervisor.Supervisor.

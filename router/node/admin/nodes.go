@@ -19,7 +19,7 @@ const maxLabels = 64
 // DrainNode takes a node out of service.
 func (adm *Admin) DrainNode(ctx context.Context, node string, partitions, wait bool) (api.NodeDetail, error) {
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
-		if err := orNil(adm.Placer.RankedCluster(cat, nil).Drain(node, partitions)); err != nil {
+		if err := orNil(adm.Placer.Cluster(cat).Drain(node, partitions)); err != nil {
 			return nil, err
 		}
 		row, _ := cat.NodeNamed(node)

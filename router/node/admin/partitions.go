@@ -163,6 +163,7 @@ func confirmed[T any](ctx context.Context, self *process.Process, status func() 
 }
 
 func checkAdd(c *plan.Cluster, group string, spec api.PartitionSpec) (r *plan.Refusal) {
+	c.Overrule = spec.OverrulePolicy
 	switch {
 	case spec.Replaces != "":
 		return c.Move(group, spec.Replaces, spec.Node)

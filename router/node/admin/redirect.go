@@ -33,7 +33,7 @@ func (adm *Admin) redirectMove(ctx context.Context, sys *replica.Replica, cat *c
 	}
 	source, _ := cat.Node(added.Replaces)
 	drained, _ := cat.Node(added.Node)
-	c := adm.Placer.RankedCluster(cat, nil)
+	c := adm.Placer.Cluster(cat)
 	supposeCancelled(c, added)
 	to, reason := adm.destination(cat, c, g, source, drained)
 	if reason == "" {

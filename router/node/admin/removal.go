@@ -45,11 +45,7 @@ func hasStayingReplica(cat *catalog.Catalog, node txlog.NodeID) bool {
 // movedAndDropped returns the groups whose replicas move before a node is removed, and the groups that lose theirs.
 // Healing couldn't replace a replica after the removal, because nothing would tell that its group had one more.
 func (adm *Admin) movedAndDropped(cat *catalog.Catalog, row catalog.Node) (moved, dropped []string) {
-	c := adm.Placer.RankedCluster(cat, nil)
-	canPlace := func(group string) bool {
-		_, refused := c.Place(group, uint64(row.ID))
-		return refused == nil
-	}
+	c := adm.Placer.Cluster(cat)
 	dropped = []string{} // the procedure takes no null
 	for _, g := range cat.Groups {
 		p, has := cat.Replica(g.Name, row.ID)
@@ -58,7 +54,7 @@ func (adm *Admin) movedAndDropped(cat *catalog.Catalog, row catalog.Node) (moved
 		}
 		heals := cat.Version >= catalog.MovesVersion && g.Settings().Moves != settings.MovesManual
 		returnsByItself := p.Kind == catalog.KindWitness || p.Kind == catalog.KindStandby && cat.Passive(row)
-		if heals && !p.Leaving && !returnsByItself && canPlace(g.Name) {
+		if heals && !p.Leaving && !returnsByItself && c.CouldPlace(g.Name, uint64(row.ID)) {
 			moved = append(moved, g.Name)
 		} else {
 			dropped = append(dropped, g.Name)

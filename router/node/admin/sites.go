@@ -16,7 +16,7 @@ func (adm *Admin) ReconcileSites(ctx context.Context, sys *replica.Replica) (fai
 	if !cat.Sites.On() {
 		return nil
 	}
-	c := adm.Placer.RankedCluster(cat, nil)
+	c := adm.Placer.Cluster(cat)
 	for _, g := range cat.Groups {
 		var doc map[string]any
 		switch a := c.Arrange(g.Name, 0); {

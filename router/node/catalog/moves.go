@@ -22,7 +22,7 @@ type Moves struct {
 type Move struct {
 	ID       uint64 // the revision that began it
 	From, To txlog.NodeID
-	Cause    string // api.CauseHeal or api.CauseBalance
+	Cause    string // api.CauseHeal, api.CausePolicy or api.CauseBalance
 	Reason   string
 	Status   string // api.MoveRunning, api.MoveDone or api.MoveCancelled
 	Detail   string // why it was cancelled

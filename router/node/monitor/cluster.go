@@ -84,6 +84,9 @@ func (mon *Monitor) failedRuns(group string) (out []jobs.Run) {
 // reasonStopping tells a node that shuts down from one that an operator drains. Both are "draining".
 const reasonStopping = "it is stopping"
 
+// reasonRemoval tells a node whose removal waits from one that is only drained.
+const reasonRemoval = "it is being removed"
+
 func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.Status) api.NodeStatus {
 	s := api.NodeStatus{Name: row.Name, HTTP: row.HTTP, Version: row.Version, Status: string(supervision.Unavailable)}
 	s.ClockAheadMillis = mon.clockOf(row.ID)
@@ -91,6 +94,10 @@ func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.S
 	if w, ok := states[row.Name]; ok {
 		s.Status, s.Code, s.Reason = string(w.State), string(w.Code), w.Text
 		s.Since, s.HeartbeatAgeMillis = mon.pulse.board.At(w.Since), w.Age.Milliseconds()
+	}
+	isDrained := s.Status == string(supervision.Draining) || s.Status == string(supervision.Drained)
+	if isDrained && row.Leaving {
+		s.Reason = reasonRemoval
 	}
 	// The watch's Since belongs to its own state. A state that replaces it below is known only as
 	// of the last heartbeat.

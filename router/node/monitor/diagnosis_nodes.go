@@ -123,18 +123,21 @@ func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
 		out = append(out, api.Trouble{Severity: severity, Node: n.Name, What: what, Affects: affects, Do: do})
 	}
 	why := describeNode(n)
-	switch n.Status {
-	case "unavailable":
+	switch {
+	case n.Reason == reasonRemoval:
+		add(api.Notice, n.Name+" is being removed", "it leaves the cluster for good once its copies are gone",
+			"lockstep node list says what that waits for; lockstep node undrain "+n.Name+" cancels the removal")
+	case n.Status == "unavailable":
 		add(api.Warning, why, affected(n.Name, s), unresponsiveAdvice(n.Name, s))
-	case "suspect":
+	case n.Status == "suspect":
 		add(api.Warning, why, affected(n.Name, s), "wait until it comes back or is marked unavailable")
-	case "draining":
+	case n.Status == "draining":
 		do := "lockstep node undrain " + n.Name + " returns it to service"
 		if n.Reason == reasonStopping {
 			do = "start it again when it has stopped"
 		}
 		add(api.Notice, why, "its tasks move to other nodes", do)
-	case "drained":
+	case n.Status == "drained":
 		add(api.Notice, why, "it is given no tasks", "stop it, remove it, or return it to service with lockstep node undrain "+n.Name)
 	}
 	out = append(out, failedTaskTroubles(n)...)

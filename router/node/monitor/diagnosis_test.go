@@ -135,6 +135,14 @@ func TestADoubtShowsOnlyTheDeadlineOfItsOwner(t *testing.T) {
 	}
 }
 
+func TestAWaitingRemovalIsNotShownAsADrain(t *testing.T) {
+	n := api.NodeStatus{Name: "n3", Status: "draining"}
+	n.Reason = reasonRemoval
+	if found := diagnose(&api.ClusterStatus{Nodes: []api.NodeStatus{n}}); len(found) != 1 || found[0].What != "n3 is being removed" {
+		t.Errorf("%+v", found)
+	}
+}
+
 func TestExpiringCertificateIsReported(t *testing.T) {
 	n := api.NodeStatus{Name: "n2", Status: "available"}
 	n.Certificate = &api.CertificateStatus{Ends: time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)}

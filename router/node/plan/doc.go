@@ -4,8 +4,8 @@
 // and which replicas vote. Each check depends only on it. A Refusal names the reason and the fix.
 // No change may remove a group's last replica or leave it without a reachable majority.
 //
-// If the operator names no node, the policies choose one (Cluster.Rank), and zones break ties.
+// Package target decides on the node of every new replica, also if the operator names it.
 // NextMember chooses the voters of the system group.
 //
-// The package never carries out a change, calls nothing but Rank, and has no clock.
+// The package never carries out a change, and has no clock.
 package plan

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 )
 
@@ -138,11 +139,23 @@ func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 		if r := cmp.Or(c.checkVote(next, g.onOrAway(n.ID).Standby), c.checkMajority(g)); r != nil {
 			return r
 		}
+		if r := c.checkSuccessor(g, n, next); r != nil {
+			return r
+		}
 	}
 	if next.Leaving || next.Draining {
 		return c.checkEligible(&Group{}, next)
 	}
 	return c.withoutCatalog(n)
+}
+
+// checkSuccessor is checkNamed for the replacement of a node. That has no flag, because it would cover all groups at once.
+func (c *Cluster) checkSuccessor(g *Group, old, next *Node) *Refusal {
+	r := c.checkNamed(g, old.ID, next)
+	if r != nil && r.Code == PolicyForbids {
+		r.Detail += fmt.Sprintf("; give that flag to lockstep partition move %s --from %s --to %s first", g.Name, old.Name, next.Name)
+	}
+	return r
 }
 
 // Dedicate checks that a node can be dedicated to an existing group.

@@ -5,16 +5,22 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"lockstep/router/api"
+	"lockstep/router/node/internal/target"
+	"lockstep/router/node/measure"
 )
 
-// New chooses the nodes for a new group's replicas.
-func (c *Cluster) New(group string, replicas int) ([]Node, *Refusal) {
-	g := &Group{Name: group}
+// New chooses the nodes for the replicas of a new group, which has only its name, labels and size.
+func (c *Cluster) New(g Group, replicas int) ([]Node, *Refusal) {
 	var chosen []Node
 	for len(chosen) < replicas {
-		n, refused := c.best(g, 0, isActive)
+		q := c.question(&g, 0)
+		q.Votes = replicas
+		n, refused := c.best(q, overruleHint)
 		if n == nil {
-			return nil, refuse(TooFewNodes, "%d copies need as many nodes, but only %d of the cluster's %d are eligible: a node must not be away, draining or dedicated to another group%s%s", replicas, len(chosen), len(c.Nodes), c.standbyHint(), refused)
+			const few = "%d copies need as many nodes, but only %d of the cluster's %d are eligible: a node must not be away, draining or dedicated to another group%s%s"
+			return nil, refuse(TooFewNodes, few, replicas, len(chosen), len(c.Nodes), c.standbyHint(), refused)
 		}
 		g.Replicas = append(g.Replicas, Replica{Node: n.ID})
 		chosen = append(chosen, *n)
@@ -22,18 +28,18 @@ func (c *Cluster) New(group string, replicas int) ([]Node, *Refusal) {
 	return chosen, nil
 }
 
-// On checks the nodes that an operator chose for a new group's replicas.
-func (c *Cluster) On(group string, nodes []string) ([]Node, *Refusal) {
-	g := &Group{Name: group}
+// On is like New, but checks the nodes that an operator has named.
+func (c *Cluster) On(g Group, nodes []string) ([]Node, *Refusal) {
 	var chosen []Node
 	for _, name := range nodes {
 		n, r := c.node(name)
 		if r != nil {
 			return nil, r
 		}
-		if r := cmp.Or(c.checkEligible(g, n), c.checkVote(n, false)); r != nil {
+		if r := cmp.Or(c.checkEligible(&g, n), c.checkVote(n, false), c.checkNamed(&g, 0, n)); r != nil {
 			return nil, r
 		}
+		g.Replicas = append(g.Replicas, Replica{Node: n.ID})
 		chosen = append(chosen, *n)
 	}
 	return chosen, nil
@@ -45,76 +51,143 @@ func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
 	if r != nil {
 		return Node{}, r
 	}
-	fits := isActive
-	if old, at := g.on(from), c.byID(from); old != nil && old.Standby && at.Passive {
-		fits = func(n *Node) bool { return n.Site == at.Site }
-	}
-	n, refused := c.best(g, from, fits)
+	n, refused := c.best(c.question(g, from), "")
 	if n == nil {
-		return Node{}, refuse(TooFewNodes, "no other node may have the copy of group %s that is on node %s: add a node, or remove the copy (lockstep partition remove %s %s)%s", group, c.byID(from).Name, group, c.byID(from).Name, refused)
+		const none = "no other node may have the copy of group %s that is on node %s: add a node, or remove the copy (lockstep partition remove %[1]s %[2]s)%[3]s"
+		return Node{}, refuse(TooFewNodes, none, group, c.byID(from).Name, refused)
 	}
 	return *n, nil
 }
 
-// best returns the node that fits for a group's next replica, ignoring the replica on the node from. It
-// prefers the highest policy score, then the zone with the fewest of the group's replicas, then the
-// node with the fewest replicas, then the first name. If no node is eligible, it returns nil and
-// describes the nodes that only the policies exclude.
-func (c *Cluster) best(g *Group, from uint64, fits func(*Node) bool) (best *Node, refused string) {
-	var candidates []*Node
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		if fits(n) && g.on(n.ID) == nil && !slices.Contains(g.Away, n.ID) && c.checkEligible(g, n) == nil {
-			candidates = append(candidates, n)
-		}
+// CouldPlace reports whether Place finds a node once the disks have room and all policies compile.
+func (c *Cluster) CouldPlace(group string, from uint64) bool {
+	later := *c
+	later.Nodes, later.Uncompiled = slices.Clone(c.Nodes), ""
+	for i := range later.Nodes {
+		later.Nodes[i].Disk, later.Nodes[i].DiskLow = measure.Space{}, false
 	}
-	var ranking Ranking
-	if c.Rank != nil && len(candidates) > 0 {
-		ranking = c.Rank(g, from)
-		candidates, refused = ranking.allowed(candidates)
-	}
-	if len(candidates) == 0 {
-		return nil, refused
-	}
-	for _, id := range ranking.Order {
-		if i := slices.IndexFunc(candidates, func(n *Node) bool { return n.ID == id }); i >= 0 {
-			return candidates[i], ""
-		}
-	}
-	zones := map[string]int{}
-	for _, o := range g.Replicas {
-		if o.Node != from && !o.Leaving {
-			zones[c.byID(o.Node).Zone]++
-		}
-	}
-	held := map[uint64]int{}
-	for _, other := range c.Groups {
-		for _, o := range other.Replicas {
-			held[o.Node]++
-		}
-	}
-	return slices.MinFunc(candidates, func(a, b *Node) int {
-		return cmp.Or(cmp.Compare(ranking.Scores[b.ID], ranking.Scores[a.ID]), cmp.Compare(zones[a.Zone], zones[b.Zone]), cmp.Compare(held[a.ID], held[b.ID]), cmp.Compare(a.Name, b.Name))
-	}), ""
+	_, refused := later.Place(group, from)
+	return refused == nil
 }
 
-// maxReasons limits the nodes that a refusal lists.
-const maxReasons = 8
-
-// allowed returns the nodes that the policies accept, and the reasons against the others.
-func (r *Ranking) allowed(nodes []*Node) (left []*Node, refused string) {
-	var reasons []string
-	for _, n := range nodes {
-		why, excluded := r.Refused[n.ID]
-		switch {
-		case !excluded:
-			left = append(left, n)
-		case len(reasons) < maxReasons:
-			reasons = append(reasons, n.Name+": "+why)
+// question asks for a group's next replica, which replaces the one on the node from (0 for none).
+func (c *Cluster) question(g *Group, from uint64) target.Question {
+	q := target.Question{
+		Now: c.Now, Policies: c.Policies, Uncompiled: c.Uncompiled, Overrule: c.Overrule,
+		Group: g.Name, Labels: g.Labels, Bytes: g.Bytes,
+	}
+	if old, at := g.onOrAway(from), c.byID(from); old != nil {
+		q.From, q.Standby = at.Name, old.Standby
+		if old.Standby && at.Passive {
+			q.Site = at.Site
 		}
 	}
-	if len(reasons) > 0 {
-		refused = fmt.Sprintf("; the policy %s refuses %s (see lockstep policy get %s)", r.Policy, strings.Join(reasons, "; "), r.Policy)
+	replicas, promised := c.usage()
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		shown := target.Node{Node: n.Facts, Answers: n.Available, Drained: n.Draining || n.Leaving, Passive: n.Passive, Disk: n.Disk, DiskLow: n.DiskLow}
+		shown.Name, shown.Dedicated = n.Name, n.Dedicated
+		shown.Partitions = replicas[n.ID] + CatalogCopy
+		shown.Disk.Room -= promised[n.ID]
+		if c.Standby != "" {
+			shown.Site = n.Site
+		}
+		if o := g.on(n.ID); o != nil {
+			shown.Has, shown.Leaving = o.kind(), o.Leaving
+		}
+		if slices.Contains(g.Away, n.ID) {
+			shown.Avoided = "a witness replaces its copy"
+		}
+		q.Nodes = append(q.Nodes, shown)
 	}
-	return left, refused
+	return q
+}
+
+// CatalogCopy is a node's replica of the system group, which node.partitions of the policies includes.
+const CatalogCopy = 1
+
+// usage returns each node's replicas, and the room that those on their way will still need. Both include planned ones.
+func (c *Cluster) usage() (replicas, promised map[uint64]int64) {
+	replicas, promised = map[uint64]int64{}, map[uint64]int64{}
+	for _, g := range c.Groups {
+		for _, o := range g.Replicas {
+			replicas[o.Node]++
+			if !o.Votes && !o.Witness && !o.Leaving {
+				promised[o.Node] += measure.RoomFactor * max(g.Bytes-o.Bytes, 0)
+			}
+		}
+	}
+	return replicas, promised
+}
+
+func (o *Replica) kind() string {
+	switch {
+	case o.Witness:
+		return api.KindWitness
+	case o.Standby:
+		return api.KindStandby
+	}
+	return api.KindData
+}
+
+func (c *Cluster) choose(q target.Question) target.Choice {
+	choice := target.Choose(q)
+	if c.CountFailures != nil {
+		c.CountFailures(q.Group, choice.Decision)
+	}
+	return choice
+}
+
+const (
+	// maxReasons limits the nodes that a refusal lists.
+	maxReasons   = 8
+	overruleHint = "; --overrule-policy admits such nodes"
+)
+
+// best returns the node for a replica. If there is none, it describes the nodes that only a disk or the policy excludes.
+// hint follows the policy's reasons.
+func (c *Cluster) best(q target.Question, hint string) (best *Node, refused string) {
+	choice := c.choose(q)
+	if choice.Node != "" {
+		best, _ = c.node(choice.Node)
+		return best, ""
+	}
+	reasons := map[target.Rule][]string{}
+	for _, r := range choice.Refusals {
+		if len(reasons[r.By]) < maxReasons {
+			reasons[r.By] = append(reasons[r.By], r.Node+": "+r.Why)
+		}
+	}
+	if full := reasons[target.ByRoom]; full != nil {
+		refused = "; " + strings.Join(full, "; ")
+	}
+	if excluded := reasons[target.ByPolicy]; excluded != nil {
+		name := cmp.Or(c.Uncompiled, choice.Decision.Policy)
+		refused += fmt.Sprintf("; the policy %s refuses %s (see lockstep policy get %[1]s)%[3]s", name, strings.Join(excluded, "; "), hint)
+	}
+	return nil, refused
+}
+
+// checkNamed checks the disk and the policy for a node that an operator has named. The replica replaces the one on
+// the node from (0 for none). The caller checks that the node is eligible, and in the right site.
+func (c *Cluster) checkNamed(g *Group, from uint64, n *Node) *Refusal {
+	if slices.Contains(g.Away, n.ID) {
+		return nil // it has the data already
+	}
+	q := c.question(g, from)
+	q.Named = n.Name
+	choice := c.choose(q)
+	if choice.Refusals == nil {
+		return nil
+	}
+	r := choice.Refusals[0]
+	switch r.By {
+	case target.ByRoom:
+		return refuse(NoRoom, "node %s can't take a copy of group %s, because %s: make room, or choose another node", n.Name, g.Name, r.Why)
+	case target.ByPolicy:
+		const forbids = "the policy %s refuses node %s a copy of group %s (%s): choose another node, or change the policy; " +
+			"with --overrule-policy the node gets it anyway, but a group that heals moves it away again"
+		return refuse(PolicyForbids, forbids, cmp.Or(c.Uncompiled, choice.Decision.Policy), n.Name, g.Name, r.Why)
+	}
+	return refuse(Invalid, "node %s can't take a copy of group %s, because %s: choose another node", n.Name, g.Name, r.Why)
 }

@@ -5,19 +5,26 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"lockstep/policy"
+	"lockstep/router/node/measure"
 )
 
 // Node is a node of the cluster.
 type Node struct {
 	ID        uint64
 	Name      string
-	Zone      string // its "zone" label
 	Site      string // its "site" label
 	Passive   bool   // it is outside the active site, and gets no vote
 	Available bool
 	Draining  bool   // or drained
 	Leaving   bool   // it is being removed
 	Dedicated string // the only group that it accepts; empty means any
+	// Facts is what the policies see of it, such as its labels and its load.
+	Facts   policy.Node
+	Disk    measure.Space
+	DiskLow bool
 }
 
 // Replica is a group's replica on a node.
@@ -29,6 +36,7 @@ type Replica struct {
 	Votes     bool // it counts in majorities now
 	Available bool
 	Replaces  uint64 // the node whose replica leaves when this one votes, or 0
+	Bytes     int64  // its reported size
 }
 
 // stays reports whether the replica has data and keeps or gets a vote.
@@ -37,6 +45,8 @@ func (o *Replica) stays() bool { return !o.Witness && !o.Standby && !o.Leaving }
 // Group is a redundancy group.
 type Group struct {
 	Name     string
+	Labels   map[string]string
+	Bytes    int64 // of its largest replica
 	Replicas []Replica
 	Votes    int      // as in Arrangement
 	Away     []uint64 // the nodes whose replicas witnesses have replaced; Replicas lacks them
@@ -51,18 +61,13 @@ type Cluster struct {
 	// AwayStays means that the catalog is too old to move a replica that a witness has replaced.
 	AwayStays bool
 
-	// Rank ranks the nodes for a group's next replica, which replaces the one on the node from (0
-	// for none). If Rank is nil, all nodes rank equally.
-	Rank func(g *Group, from uint64) Ranking
-}
-
-// Ranking is the policies' rating of the nodes for a group's next replica.
-type Ranking struct {
-	Policy  string             // the deciding policy
-	Scores  map[uint64]float64 // by node: the highest comes first
-	Refused map[uint64]string  // why a node is excluded
-	// Order lists the other nodes, the best first. It settles ties, if it is set.
-	Order []uint64
+	// These are as in target.Question.
+	Now        time.Time
+	Policies   *policy.Set
+	Uncompiled string
+	Overrule   bool
+	// CountFailures learns of each decision of the policies, unless it is nil.
+	CountFailures func(group string, d *policy.Decision)
 }
 
 // Refusal says why a change is not made, and what to do instead.
@@ -84,6 +89,8 @@ const (
 	NoMajority    = "quorum_at_risk" // the group would have no reachable majority
 	LastCopy      = "last_copy"
 	TooFewNodes   = "too_few_nodes"
+	NoRoom        = "no_room"
+	PolicyForbids = "policy_forbids"
 	InUse         = "node_in_use"
 	Invalid       = "invalid"
 	InProgress    = "change_in_progress" // a later retry may succeed
@@ -159,10 +166,7 @@ func (c *Cluster) Add(group, node string) *Refusal {
 	if r := checkOccupied(g, n); r != nil || g.on(n.ID) != nil {
 		return r
 	}
-	if r := c.checkEligible(g, n); r != nil {
-		return r
-	}
-	return c.checkMajority(g)
+	return cmp.Or(c.checkEligible(g, n), c.checkMajority(g), c.checkNamed(g, 0, n))
 }
 
 // checkOccupied rejects a node that has a witness or a leaving replica of the group.
@@ -323,7 +327,7 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 	if r := cmp.Or(c.checkMovable(g, old), c.checkEligible(g, next), c.checkVote(next, have.Standby)); r != nil {
 		return r
 	}
-	return c.checkMajority(g)
+	return cmp.Or(c.checkMajority(g), c.checkNamed(g, old.ID, next))
 }
 
 // replacement returns the replica that replaces the one on a node, or nil.
@@ -382,10 +386,7 @@ func (c *Cluster) Across(from, to, node string) *Refusal {
 	case old == nil:
 		return refuse(NotFound, "group %s has no copy on node %s: lockstep partition add %s %s", from, node, to, node)
 	}
-	if r := c.checkEligible(g, n); r != nil {
-		return r
-	}
-	if r := c.checkMajority(g); r != nil {
+	if r := cmp.Or(c.checkEligible(g, n), c.checkMajority(g), c.checkNamed(g, 0, n)); r != nil {
 		return r
 	}
 	return c.Remove(from, node)

@@ -1,18 +1,20 @@
 package plan_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
+	"lockstep/policy"
+	"lockstep/router/node/measure"
 	"lockstep/router/node/plan"
 )
 
 // sample returns five nodes in three zones and a group with three replicas.
 func sample() *plan.Cluster {
-	c := &plan.Cluster{}
+	c := &plan.Cluster{Policies: plan.PoliciesOf()}
 	for i, zone := range []string{"a", "a", "b", "b", "c"} {
-		c.Nodes = append(c.Nodes, plan.Node{ID: uint64(i + 1), Name: "n" + string(rune('1'+i)), Zone: zone, Available: true})
+		facts := policy.Node{Labels: map[string]string{"zone": zone}, Status: policy.Available}
+		c.Nodes = append(c.Nodes, plan.Node{ID: uint64(i + 1), Name: "n" + string(rune('1'+i)), Facts: facts, Available: true})
 	}
 	g := plan.Group{Name: "bank"}
 	for _, id := range []uint64{1, 2, 3} {
@@ -159,7 +161,7 @@ func TestPlaces(t *testing.T) {
 		t.Errorf("got %v, want too few nodes", r)
 	}
 	c = sample()
-	chosen, r := c.New("orders", 3)
+	chosen, r := c.New(plan.Group{Name: "orders"}, 3)
 	var names []string
 	for _, n := range chosen {
 		names = append(names, n.Name)
@@ -167,41 +169,106 @@ func TestPlaces(t *testing.T) {
 	if got := strings.Join(names, " "); r != nil || got != "n4 n5 n1" {
 		t.Errorf("a new group was placed on %s (%v)", got, r)
 	}
-	if _, r := c.New("orders", 6); r == nil || r.Code != plan.TooFewNodes {
+	if _, r := c.New(plan.Group{Name: "orders"}, 6); r == nil || r.Code != plan.TooFewNodes {
 		t.Errorf("six replicas: %v, want too few nodes", r)
 	}
 }
 
-// The policy's score comes first, and zones break ties. An excluded node gets no replica, and the
-// refusal names it.
+func namesOf(nodes []plan.Node) string {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	return strings.Join(names, " ")
+}
+
+// A score decides among the nodes that keep the zones. An excluded node gets no replica, and the refusal names it.
 func TestPlacesByPolicy(t *testing.T) {
 	c := sample()
-	scores, refused := map[uint64]float64{4: 5}, map[uint64]string{}
-	var asked []string
-	c.Rank = func(g *plan.Group, from uint64) plan.Ranking {
-		asked = append(asked, fmt.Sprintf("%s %d from %d", g.Name, len(g.Replicas), from))
-		return plan.Ranking{Policy: "there", Scores: scores, Refused: refused}
-	}
+	c.Policies = plan.PoliciesOf(`{policy: there, task: copy, prefer: [{expr: "node.labels.zone == 'b'"}]}`)
 	if n, r := c.Place("bank", 1); r != nil || n.Name != "n4" {
 		t.Errorf("placed on %s (%v), want the highest score", n.Name, r)
 	}
-	scores[5] = 5
-	if n, r := c.Place("bank", 1); r != nil || n.Name != "n5" {
-		t.Errorf("placed on %s (%v), want the unused zone to break the tie", n.Name, r)
+	if chosen, r := c.New(plan.Group{Name: "orders"}, 3); namesOf(chosen) != "n4 n5 n1" {
+		t.Errorf("a new group is on %s (%v), want no majority in the preferred zone", namesOf(chosen), r)
 	}
-	refused[5] = "require fails: node.labels.disk == 'ssd'"
-	if n, r := c.Place("bank", 1); r != nil || n.Name != "n4" {
-		t.Errorf("placed on %s (%v), want the node that the policy allows", n.Name, r)
-	}
-	refused[4] = "require fails: node.labels.disk == 'ssd'"
-	if r := c.Drain("n1", true); r == nil || r.Code != plan.TooFewNodes || !strings.Contains(r.Detail, "the policy there refuses n4: require fails: node.labels.disk == 'ssd'; n5: ") {
+	c.Policies = plan.PoliciesOf(`{policy: there, task: copy, require: ["node.name < 'n4'"]}`)
+	if r := c.Drain("n1", true); r == nil || r.Code != plan.TooFewNodes || !strings.Contains(r.Detail, "the policy there refuses n4: require fails: node.name < 'n4'; n5: ") {
 		t.Errorf("drain: %v, want the policy's refusal", r)
 	}
-	asked = nil
-	if _, r := c.New("orders", 4); r == nil || !strings.Contains(r.Detail, "3 of the cluster's 5") || !strings.Contains(r.Detail, "the policy there refuses n4") {
+	if _, r := c.New(plan.Group{Name: "orders"}, 4); r == nil || !strings.Contains(r.Detail, "3 of the cluster's 5") || !strings.Contains(r.Detail, "--overrule-policy") {
 		t.Errorf("four replicas: %v, want the policy's refusal", r)
 	}
-	if got := strings.Join(asked, ", "); got != "orders 0 from 0, orders 1 from 0, orders 2 from 0, orders 3 from 0" {
-		t.Errorf("calls of Rank: %s", got)
+	c.Overrule = true
+	if chosen, r := c.New(plan.Group{Name: "orders"}, 4); namesOf(chosen) != "n1 n3 n2 n5" {
+		t.Errorf("with the flag, a new group is on %s (%v), want the allowed nodes first", namesOf(chosen), r)
+	}
+}
+
+// Every way to a new replica meets the same rules. Only n4 is free to take it.
+func TestEveryNewReplicaNeedsRoomAndThePolicysConsent(t *testing.T) {
+	orders := plan.Group{Name: "orders", Bytes: 100}
+	ways := map[string]func(*plan.Cluster) *plan.Refusal{
+		"create":   func(c *plan.Cluster) *plan.Refusal { _, r := c.New(orders, 4); return r },
+		"named":    func(c *plan.Cluster) *plan.Refusal { _, r := c.On(orders, []string{"n1", "n4"}); return r },
+		"add":      func(c *plan.Cluster) *plan.Refusal { return c.Add("bank", "n4") },
+		"move":     func(c *plan.Cluster) *plan.Refusal { return c.Move("bank", "n1", "n4") },
+		"drain":    func(c *plan.Cluster) *plan.Refusal { return c.Drain("n2", true) },
+		"replace":  func(c *plan.Cluster) *plan.Refusal { return c.ReplaceNode("n2", "n4") },
+		"exchange": func(c *plan.Cluster) *plan.Refusal { return c.Across("shop", "bank", "n4") },
+		"standby": func(c *plan.Cluster) *plan.Refusal {
+			c.Standby, c.Nodes[3].Site, c.Nodes[3].Passive = "west", "west", true
+			if a := c.Arrange("bank", 0); a.Changes == nil {
+				return &plan.Refusal{Detail: a.Refused}
+			}
+			return nil
+		},
+		"add outside all sites": func(c *plan.Cluster) *plan.Refusal {
+			c.Standby, c.Nodes[3].Passive = "west", true
+			return c.Add("bank", "n4")
+		},
+	}
+	for _, rule := range []struct {
+		state  func(*plan.Cluster)
+		text   string
+		yields bool
+	}{
+		{func(c *plan.Cluster) {
+			c.Policies = plan.PoliciesOf(`{policy: p, task: copy, require: ["node.name != 'n4'"]}`)
+		}, "node.name != 'n4'", true},
+		{func(c *plan.Cluster) { c.Uncompiled = "newer" }, "can't compile the policy newer", true},
+		{func(c *plan.Cluster) { c.Nodes[3].DiskLow = true }, "lacks room", false},
+		{func(c *plan.Cluster) { c.Nodes[3].Disk = measure.Space{Total: 1000, Room: 199} }, "lacks room", false},
+		{func(c *plan.Cluster) { // another replica is still arriving
+			c.Nodes[3].Disk = measure.Space{Total: 1000, Room: 300}
+			c.Groups = append(c.Groups, plan.Group{Name: "arriving", Bytes: 100, Replicas: []plan.Replica{{Node: 4}}})
+		}, "lacks room", false},
+	} {
+		for name, way := range ways {
+			c := sample()
+			c.Nodes, c.Groups[0].Bytes = c.Nodes[:4], 100
+			shop := []plan.Replica{{Node: 3, Votes: true, Available: true}, {Node: 4, Votes: true, Available: true}}
+			c.Groups = append(c.Groups, plan.Group{Name: "shop", Replicas: shop})
+			if r := way(c); r != nil {
+				t.Errorf("%s, without an obstacle: %v", name, r)
+			}
+			rule.state(c)
+			if r := way(c); r == nil || !strings.Contains(r.Detail, rule.text) {
+				t.Errorf("%s: got %v, want %q", name, r, rule.text)
+			}
+			c.Overrule = true
+			if r := way(c); (r == nil) != rule.yields {
+				t.Errorf("%s, overruling %q: %v", name, rule.text, r)
+			}
+		}
+	}
+}
+
+// A removal drops a replica that no node could take, so a full disk must not count.
+func TestAFullDiskOnlyDelaysARemoval(t *testing.T) {
+	c := sample()
+	c.Nodes[3].DiskLow, c.Nodes[4].DiskLow = true, true
+	if _, r := c.Place("bank", 1); r == nil || !c.CouldPlace("bank", 1) {
+		t.Errorf("Place says %v, and CouldPlace %v", r, c.CouldPlace("bank", 1))
 	}
 }

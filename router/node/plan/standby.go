@@ -3,6 +3,8 @@ package plan
 import (
 	"cmp"
 	"slices"
+
+	"lockstep/policy"
 )
 
 func isActive(n *Node) bool { return !n.Passive }
@@ -96,7 +98,7 @@ type Arrangement struct {
 	Votes int
 	// Witness is a node outside the active site whose witness must leave, or 0.
 	Witness uint64
-	// Refused gives the policies' reasons if they keep a missing replica out of the standby site.
+	// Refused gives the reasons if the policies or full disks keep a missing replica out of the standby site.
 	Refused string
 }
 
@@ -108,7 +110,7 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 	if r != nil || c.Standby == "" {
 		return a
 	}
-	g := &Group{Name: group, Replicas: slices.Clone(known.Replicas)}
+	g := &Group{Name: group, Labels: known.Labels, Bytes: known.Bytes, Replicas: slices.Clone(known.Replicas)}
 	for _, node := range known.Away {
 		g.Replicas = append(g.Replicas, Replica{Node: node})
 	}
@@ -147,8 +149,11 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 		}
 	}
 	for c.missing(g) > 0 {
-		n, refused := c.best(g, 0, func(n *Node) bool { return n.Site == c.Standby })
-		if a.Refused = refused; n == nil {
+		q := c.question(g, 0)
+		q.Standby, q.Site = true, c.Standby
+		n, refused := c.best(q, "")
+		a.Refused = refused
+		if n == nil {
 			break
 		}
 		set(n.ID, true)
@@ -167,12 +172,14 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 // heir returns the node of the active site that gets a vote, or 0. A standby there has the data already.
 // One that is away is the last choice: it votes when it is back.
 func (c *Cluster) heir(g *Group, first uint64) uint64 {
+	label := c.Policies.SpreadLabel(policy.Group{Name: g.Name, Labels: g.Labels})
+	zone := func(n *Node) string { return n.Site + "/" + n.Facts.Labels[label] }
 	voters := map[string]int{}
 	var standbys []*Node
 	for _, o := range g.Replicas {
 		switch n := c.byID(o.Node); {
 		case o.stays():
-			voters[n.Zone]++
+			voters[zone(n)]++
 		case o.Standby && o.Node == first:
 			return first
 		case o.Standby && !o.Leaving && !n.Passive && !n.Leaving && g.replacement(o.Node) == nil:
@@ -181,10 +188,10 @@ func (c *Cluster) heir(g *Group, first uint64) uint64 {
 	}
 	unfit := func(n *Node) int { return count(!n.Available || n.Draining) }
 	slices.SortStableFunc(standbys, func(a, b *Node) int {
-		return cmp.Or(cmp.Compare(unfit(a), unfit(b)), cmp.Compare(voters[a.Zone], voters[b.Zone]))
+		return cmp.Or(cmp.Compare(unfit(a), unfit(b)), cmp.Compare(voters[zone(a)], voters[zone(b)]))
 	})
 	if len(standbys) == 0 || unfit(standbys[0]) > 0 {
-		if n, _ := c.best(g, 0, isActive); n != nil {
+		if n, _ := c.best(c.question(g, 0), ""); n != nil {
 			return n.ID
 		}
 	}

@@ -3,13 +3,48 @@ package plan
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
+
+	"lockstep/policy"
 )
+
+var compiler = sync.OnceValues(policy.NewCompiler)
+
+// PoliciesOf compiles valid documents.
+func PoliciesOf(documents ...string) *policy.Set {
+	c, err := compiler()
+	if err != nil {
+		panic(err)
+	}
+	set, err := c.NewSet()
+	if err != nil {
+		panic(err)
+	}
+	for _, document := range documents {
+		p, problems := c.Read([]byte(document))
+		if problems != nil {
+			panic(fmt.Sprint(problems))
+		}
+		set = set.With(p)
+	}
+	return set
+}
+
+func TestAFailoverUsesCopiesThatAreForbiddenAndFull(t *testing.T) {
+	c := siteCluster("w", "e", "e1! e2! w1 w2", "e1 e2 (w1) (w2)")
+	c.Policies = PoliciesOf(`{policy: east, task: copy, require: ["node.name.startsWith('e')"]}`)
+	c.Nodes[2].DiskLow, c.Nodes[3].DiskLow = true, true
+	c.Apply("g", c.Arrange("g", 3).Changes)
+	if g := c.Groups[0]; g.on(3).Standby || g.on(4).Standby {
+		t.Errorf("the group is %+v", g)
+	}
+}
 
 // siteCluster builds a cluster whose nodes are named after their sites, such as e1 and w2. Its one group is
 // written like "e1 e2 (w1)", where standbys are in brackets.
 func siteCluster(active, standby, nodes, group string) *Cluster {
-	c := &Cluster{Standby: standby, Groups: []Group{{Name: "g"}}}
+	c := &Cluster{Policies: PoliciesOf(), Standby: standby, Groups: []Group{{Name: "g"}}}
 	for i, name := range strings.Fields(nodes) {
 		site := name[:1]
 		c.Nodes = append(c.Nodes, Node{ID: uint64(i + 1), Name: strings.TrimSuffix(name, "!"), Site: site, Passive: site != active, Available: !strings.HasSuffix(name, "!")})

@@ -98,7 +98,7 @@ func (s *twoSites) AskStatus(id txlog.NodeID) bool                   { return s.
 func (s *twoSites) CatalogHealth(*catalog.Catalog) api.CatalogStatus { return api.CatalogStatus{} }
 func (s *twoSites) CatalogVoters() []uint64                          { return nil }
 
-func (s *twoSites) RankedCluster(*catalog.Catalog, map[string]string) *plan.Cluster {
+func (s *twoSites) Cluster(*catalog.Catalog) *plan.Cluster {
 	return &plan.Cluster{}
 }
 

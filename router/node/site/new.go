@@ -91,7 +91,7 @@ type Monitor interface {
 
 // Placer is implemented by placer.Placer.
 type Placer interface {
-	RankedCluster(cat *catalog.Catalog, labels map[string]string) *plan.Cluster
+	Cluster(cat *catalog.Catalog) *plan.Cluster
 }
 
 // Admin is implemented by admin.Admin.

@@ -34,7 +34,7 @@ func (k *Keeper) CompleteFailover(ctx context.Context, sys *replica.Replica, r *
 		return err
 	}
 	cat := k.Catalog.Current()
-	c := k.Placer.RankedCluster(cat, nil)
+	c := k.Placer.Cluster(cat)
 	err := k.eachSource(ctx, sys, &t, func(g catalog.Group, s recovery.Source) ([]byte, error) {
 		a := c.Arrange(g.Name, uint64(s.At))
 		if a.Changes == nil {

@@ -43,7 +43,7 @@ func (k *Keeper) SiteStatus() api.SiteStatus {
 		return s
 	}
 	s.Pending = append(s.Pending, k.pendingInCatalog(cat)...)
-	c, fenced := k.Placer.RankedCluster(cat, nil), k.fencedStandby(cat)
+	c, fenced := k.Placer.Cluster(cat), k.fencedStandby(cat)
 	for _, g := range cat.Groups {
 		status, a := k.Monitor.GroupStatus(cat, g), c.Arrange(g.Name, 0)
 		standby := standbyOf(cat, &status, fenced)

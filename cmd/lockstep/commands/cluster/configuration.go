@@ -181,6 +181,7 @@ the rest, and exits with 1.`,
 	command.LiftsFlag(c, &o.AllowLifts)
 	f.Uint32Var(&o.Language, "language", 0, "also switch the groups with a schema in the folder to this language `VERSION`")
 	f.IntVar(&o.Copies, "copies", 0, "give new groups this many copies, whatever their files say")
+	overruleFlag(c, &o.OverrulePolicy)
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "put new groups on these `NODES`, whatever their files say")
 	return c
 }

@@ -52,11 +52,16 @@ func groupCreate(a *cli.App) *cobra.Command {
 	}
 	c.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "the `NODES` on which its copies start")
 	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses")
+	overruleFlag(c, &group.OverrulePolicy)
 	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
 	return a.RequestCommand(c, cli.Request{
 		What: func(args []string) string { return "creating the group " + args[0] },
 		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
-			return cl.CreateGroup(ctx, group)
+			doc, err := cl.CreateGroup(ctx, group)
+			if err == nil && group.OverrulePolicy {
+				warnOfOverruling(ctx, a, cl, group.Name)
+			}
+			return doc, err
 		},
 		Table: oneGroup,
 	})

@@ -78,7 +78,8 @@ func replicaProgress(ctx context.Context, cl *client.Client, args []string) stri
 }
 
 func partitionAdd(a *cli.App) *cobra.Command {
-	var noVote bool
+	var noVote, overrule bool
+	var warned sync.Once // the request is repeated while the copy arrives
 	c := a.OperationCommand(&cobra.Command{
 		Use:   "add GROUP NODE",
 		Short: "Add a copy of a group to a node",
@@ -92,7 +93,10 @@ With --no-vote it becomes a standby. It serves reads, and never delays a commit.
 	}, cli.Operation{
 		Request: cli.Request{What: func(args []string) string { return "adding a copy of " + args[0] + " on " + args[1] }},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
-			p := client.Partition{Node: args[1]}
+			if overrule {
+				warned.Do(func() { warnOfOverruling(ctx, a, cl, args[0]) })
+			}
+			p := client.Partition{Node: args[1], OverrulePolicy: overrule}
 			if noVote {
 				p.Kind = api.KindStandby
 			}
@@ -101,6 +105,7 @@ With --no-vote it becomes a standby. It serves reads, and never delays a commit.
 		Progress: replicaProgress,
 	})
 	c.Flags().BoolVar(&noVote, "no-vote", false, "add a standby, which never votes")
+	overruleFlag(c, &overrule)
 	return c
 }
 
@@ -173,6 +178,7 @@ would lose its reachable majority or its last copy.`,
 
 func partitionMove(a *cli.App) *cobra.Command {
 	var node, from, to string
+	var overrule bool
 	var warned sync.Once // the request is repeated while the move lasts
 	c := a.OperationCommand(&cobra.Command{
 		Use:   "move GROUP (--from NODE --to NODE | TO_GROUP --node NODE)",
@@ -193,11 +199,18 @@ wiped.`,
 				return nil, cli.Usagef("give --from and --to, or a second group and --node")
 			case len(args) == 2 && (from != "" || to != "" || node == ""):
 				return nil, cli.Usagef("with two groups give --node, and neither --from nor --to")
-			case len(args) == 2:
-				return cl.AddPartition(ctx, args[1], client.Partition{Node: node, From: args[0]}, wait)
 			}
-			warned.Do(func() { warnIfBalanced(ctx, a, cl, args[0]) })
-			return cl.AddPartition(ctx, args[0], client.Partition{Node: to, Replaces: from}, wait)
+			group, p := args[0], client.Partition{Node: to, Replaces: from, OverrulePolicy: overrule}
+			if len(args) == 2 {
+				group, p = args[1], client.Partition{Node: node, From: args[0], OverrulePolicy: overrule}
+			}
+			switch {
+			case overrule:
+				warned.Do(func() { warnOfOverruling(ctx, a, cl, group) })
+			case len(args) == 1:
+				warned.Do(func() { warnIfBalanced(ctx, a, cl, group) })
+			}
+			return cl.AddPartition(ctx, group, p, wait)
 		},
 		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
 			if len(args) == 2 {
@@ -209,5 +222,6 @@ wiped.`,
 	c.Flags().StringVar(&from, "from", "", "the `NODE` that the copy is on")
 	c.Flags().StringVar(&to, "to", "", "the `NODE` that it goes to")
 	c.Flags().StringVar(&node, "node", "", "the `NODE` that leaves the first group and joins the second")
+	overruleFlag(c, &overrule)
 	return c
 }

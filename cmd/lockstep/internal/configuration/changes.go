@@ -104,6 +104,7 @@ func (p *Plan) group(ctx context.Context, c *Change) error {
 	if len(c.is.nodes) > 0 {
 		spec.Nodes, spec.Copies = c.is.nodes, 0
 	}
+	spec.OverrulePolicy = p.o.OverrulePolicy
 	c.send = func(ctx context.Context) ([]string, error) {
 		_, err := p.cluster.cl.CreateGroup(ctx, spec)
 		return nil, err

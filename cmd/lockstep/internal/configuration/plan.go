@@ -28,6 +28,8 @@ type Options struct {
 	// Nodes or Copies replace those of each group's file, because a folder may be for several clusters.
 	Nodes  []string
 	Copies int
+	// OverrulePolicy lets new groups start on nodes that the policy for copy excludes.
+	OverrulePolicy bool
 	// Lenient skips what the cluster refuses, except for groups and schemas. Nodes for development lack
 	// the labels, secrets and targets of production.
 	Lenient bool

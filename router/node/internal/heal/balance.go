@@ -8,6 +8,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/measure"
 	"lockstep/router/settings"
 )
@@ -18,7 +19,9 @@ const diskSettles = 10 * time.Second
 // balanceAll returns a step for each healthy group that would be better off elsewhere. They take turns: the one
 // that has moved last comes last.
 func (p *planner) balanceAll(groups []*Group) (steps []Step) {
-	groups = slices.DeleteFunc(slices.Clone(groups), func(g *Group) bool { return g.Mode != settings.MovesBalance || !p.isSound(g) })
+	groups = slices.DeleteFunc(slices.Clone(groups), func(g *Group) bool {
+		return g.Mode != settings.MovesBalance || p.begun[g.Name] || !p.isSound(g)
+	})
 	slices.SortStableFunc(groups, func(a, b *Group) int { return cmp.Compare(a.lastMove(), b.lastMove()) })
 	// The move that may begin rests on the real counts. Only the later ones count those before them as done.
 	first := slices.IndexFunc(groups, p.wantsToMove)
@@ -151,17 +154,17 @@ func (p *planner) weigh(g *Group, o *Copy, t targets) choice {
 }
 
 // balancingQuestion shows each disk as it will be. Otherwise the next round could send the copy away again.
-func (p *planner) balancingQuestion(g *Group, o *Copy, t targets) *policy.Input {
-	in := p.question(g, o, t)
-	deciding := p.Policies.Deciding(in)
-	for i := range in.Candidates {
-		n, shown := &p.Nodes[i], &in.Candidates[i].Node
+func (p *planner) balancingQuestion(g *Group, o *Copy, t targets) target.Question {
+	q := p.question(g, o, t)
+	deciding := p.deciding(q)
+	for i := range q.Nodes {
+		n, shown := &p.Nodes[i], &q.Nodes[i]
 		isTarget := g.on(n.Name) == nil
 		if isTarget && n.DiskBytes > 0 {
 			shown.DiskFree = max(n.DiskFree-float64(measure.RoomFactor*g.Bytes)/float64(n.DiskBytes), 0)
 		}
-		if isTarget && shown.Failures.Barred == "" {
-			shown.Failures.Barred = p.whyNoReturn(g, n.Name, deciding, t.leftOnce)
+		if isTarget && shown.Avoided == "" {
+			shown.Avoided = p.whyNoReturn(g, n.Name, deciding, t.leftOnce)
 		}
 		if n.Name == o.Node && (p.freeing[n.Name] || p.added[n.Name] < 0) {
 			shown.DiskFree = 1
@@ -170,8 +173,7 @@ func (p *planner) balancingQuestion(g *Group, o *Copy, t targets) *policy.Input 
 			shown.Status = policy.Suspect
 		}
 	}
-	in.Recount()
-	return in
+	return q
 }
 
 func (c *Cluster) freeingNodes() map[string]bool {

@@ -75,8 +75,8 @@ type Copy struct {
 	Progress api.Progress
 
 	// A Watch sets these. Lost is how long it has been missed as in invariant 3. Stalled is how long it has
-	// been joining without progress.
-	Lost, Stalled time.Duration
+	// been joining without progress. Misplaced is how long it has been as in invariant 10.
+	Lost, Stalled, Misplaced time.Duration
 }
 
 // Record is an automatic move that has begun.

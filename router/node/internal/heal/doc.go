@@ -1,7 +1,7 @@
 // Package heal decides which copies move by themselves, and why the others wait.
 //
 // [Next] is a pure function of a [Cluster]. A [Watch] adds how long things have been as they are. Package mover
-// calls both on the catalog's leader, so one node sees all moves. The policies for the task copy choose the nodes.
+// calls both on the catalog's leader, so one node sees all moves. Package target chooses the nodes.
 // [Destination] applies the same rules to the copies of a node that is being removed.
 //
 // # Invariants
@@ -14,12 +14,14 @@
 //     network may be split. That time doesn't count either.
 //  5. A group has one move at a time, and so has a target. So has a busy node, unless a copy is small or has waited too long.
 //  6. A target has answered for a minute, meets require, and has twice the copy's size free above its reserve.
-//  7. Under heal, a group's votes never span fewer zones afterwards. Under balance, a lost copy or a require may cost
-//     a zone if no other node is left. The copy moves back when it can.
+//  7. A group's votes span no fewer zones afterwards. If no other node is left, a require may cost a zone, and
+//     under balance a lost copy too. The copy moves back when it can.
 //  8. A move is cancelled if its target is lost, full or emptied, or makes no progress. That target then rests for an hour.
 //     A move that an operator has asked for is never cancelled.
 //  9. Nothing begins during a pause or a restore, on a fenced leader, or while a policy doesn't compile. A group
 //     waits while its votes change sites. A drained node is neither source nor target.
+//  10. A copy of a sound group moves once it has been misplaced for heal_after, as [policy.Set.Misplaced] defines that.
+//     These moves end: no target is forbidden, and a crowded vote goes only to a zone with at least two votes fewer.
 //
 // # Why balancing ends
 //

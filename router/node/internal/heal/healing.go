@@ -94,7 +94,8 @@ func (p *planner) replace(g *Group, lost *Copy) Step {
 	c := p.best(g, func(t targets) choice { return p.choose(g, p.question(g, lost, t)) })
 	isOverdue := lost.Lost >= g.HealAfter+busyTime
 	if p.receiving[c.to] && isOverdue {
-		nextBest := targets{onlyIdle: true, anyZone: p.harmsZones(g, lost, p.node(c.to))}
+		q := p.plainQuestion(g, lost)
+		nextBest := targets{onlyIdle: true, anyZone: !q.KeepsZones(c.to)}
 		if idle := p.choose(g, p.question(g, lost, nextBest)); idle.to != "" {
 			c = idle
 		}

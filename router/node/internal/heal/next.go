@@ -43,6 +43,8 @@ type planner struct {
 	receiving map[string]bool
 	// involved has the nodes of the groups that those copies belong to.
 	involved map[string]bool
+	// begun has the groups whose move begins in this round.
+	begun map[string]bool
 	// moving means that a copy is on its way somewhere, or about to be.
 	moving bool
 	// freeing has the nodes that a copy has just left. Their disks don't show that yet.
@@ -52,7 +54,7 @@ type planner struct {
 func newPlanner(c *Cluster) *planner {
 	return &planner{
 		Cluster: c, split: c.splitSites(), freeing: c.freeingNodes(),
-		added: map[string]int64{}, receiving: map[string]bool{}, involved: map[string]bool{},
+		added: map[string]int64{}, receiving: map[string]bool{}, involved: map[string]bool{}, begun: map[string]bool{},
 	}
 }
 
@@ -73,6 +75,7 @@ func Next(c *Cluster) []Step {
 		steps = append(steps, p.behindRunning(g)...)
 	}
 	steps = append(steps, p.healAll(idle)...)
+	steps = append(steps, p.mendAll(idle)...)
 	return append(steps, p.balanceAll(idle)...)
 }
 
@@ -93,13 +96,8 @@ func Question(c *Cluster, steps []Step, group string) *policy.Input {
 	if silent := p.silentCopies(g); silent != nil {
 		lost = silent[0]
 	}
-	in := p.plainQuestion(g, lost)
-	for i := range in.Candidates {
-		if n := &c.Nodes[i]; g.on(n.Name) == nil && !p.isInRightSite(lost, n) {
-			in.Candidates[i].Node.Failures.Barred = inOtherSite
-		}
-	}
-	return in
+	q := p.plainQuestion(g, lost)
+	return q.PlainInput()
 }
 
 // take notes a step for the choices that follow.
@@ -109,6 +107,7 @@ func (p *planner) take(g *Group, s Step) {
 		p.added[s.To]++
 	}
 	if s.Do == Begin {
+		p.begun[g.Name] = true
 		p.receiving[s.To] = true
 		p.involve(g, s.To)
 		p.moving = true

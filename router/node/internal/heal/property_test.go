@@ -30,6 +30,8 @@ type history struct {
 	// changed is when each node last began or ceased to answer, or a new leader began to watch.
 	changed map[string]time.Time
 	begun   []begunMove
+	// forbidsN2 is set under the first of drawnPolicies.
+	forbidsN2 bool
 	// removals counts the answers of Destination, by their status.
 	removals map[string]int
 }
@@ -53,7 +55,7 @@ func TestTheInvariantsHoldAndMovesEnd(t *testing.T) {
 			moves[m.Cause]++
 		}
 	}
-	if min(moves[api.CauseHeal], moves[api.CauseBalance], removals[api.MoveNext], removals[api.MoveBlocked]) < *seeds {
+	if min(moves[api.CauseHeal], moves[api.CausePolicy], moves[api.CauseBalance], removals[api.MoveNext], removals[api.MoveBlocked]) < *seeds {
 		t.Errorf("the histories prove little: %v, and the removals %v", moves, removals)
 	}
 }
@@ -76,6 +78,7 @@ func (h *history) live() {
 		h.addGroup(fmt.Sprint("g", i), mode, nodes)
 	}
 	drawn := h.random.IntN(2 * len(drawnPolicies))
+	h.forbidsN2 = drawn == 0
 	if drawn < len(drawnPolicies) {
 		h.apply(h.t, drawnPolicies[drawn])
 	}
@@ -187,9 +190,11 @@ func (h *history) checkBeginning(s Step) {
 		}
 	}
 	isHeal := s.Cause == api.CauseHeal
-	keepsZones := g.Mode == settings.MovesHeal || !isHeal && s.From != "n2" // a require may drive copies from n2
+	isBalance, isMend := s.Cause == api.CauseBalance, s.Cause == api.CausePolicy
+	isForbidden := h.forbidsN2 && s.From == "n2"
+	keepsZones := isHeal && g.Mode == settings.MovesHeal || !isHeal && !isForbidden
 	for rule, isBroken := range map[string]bool{
-		"only the modes that ask for it":     g.Mode == settings.MovesManual || g.Mode == settings.MovesHeal && !isHeal,
+		"only the modes that ask for it":     g.Mode == settings.MovesManual || g.Mode == settings.MovesHeal && isBalance,
 		"2: a majority":                      2*working <= len(g.Copies),
 		"3: silent for heal_after":           isHeal && (from.Answers || h.Now.Sub(h.changed[s.From]) < g.HealAfter),
 		"4: no split":                        silent > 1 && 3*silent > len(h.Nodes),
@@ -198,9 +203,12 @@ func (h *history) checkBeginning(s Step) {
 		"6: a steady target with room":       !to.Answers || to.DiskLow || h.Now.Sub(h.changed[s.To]) < time.Minute || g.on(s.To) != nil,
 		"7: no fewer zones":                  keepsZones && h.zones(g, s.From, s.To) < h.zones(g, s.From, s.From),
 		"9: no pause, and no drained node":   h.Halt.exists() || from.Drained || to.Drained,
-		"balancing only without lost copies": !isHeal && silent > 0,
-		"balancing only one copy at a time":  !isHeal && slices.ContainsFunc(h.Groups, func(o Group) bool { return len(o.Copies) != 3 }),
-		"no third return within the hour":    !isHeal && h.departures(s.Group, s.To) > 1,
+		"6: no forbidden target":             h.forbidsN2 && s.To == "n2",
+		"10: forbidden, or one more zone":    isMend && !isForbidden && h.zones(g, s.From, s.To) <= h.zones(g, s.From, s.From),
+		"10: misplaced for heal_after":       isMend && g.on(s.From).Misplaced < g.HealAfter,
+		"balancing only without lost copies": isBalance && silent > 0,
+		"balancing only one copy at a time":  isBalance && slices.ContainsFunc(h.Groups, func(o Group) bool { return len(o.Copies) != 3 }),
+		"no third return within the hour":    isBalance && h.departures(s.Group, s.To) > 1,
 	} {
 		if isBroken {
 			h.t.Errorf("%v breaks the rule %q", s, rule)
@@ -259,6 +267,13 @@ func (h *history) checkEnd(drawnPolicy int, mustBeEven bool) {
 	}
 	if last := len(h.begun) - 1; last >= 0 && !neverSettles && h.Now.Sub(h.begun[last].at) < time.Hour {
 		h.t.Errorf("a copy still moved after three hours: %v", h.begun[last])
+	}
+	for i := range h.Groups {
+		g := &h.Groups[i]
+		hasOtherNode := len(h.Nodes) > len(g.Copies)
+		if left := h.Misplaced(g); left != nil && hasOtherNode && !neverSettles {
+			h.t.Errorf("%s still has misplaced copies: %+v", g.Name, left)
+		}
 	}
 	var counts []int64
 	for _, n := range h.Nodes {

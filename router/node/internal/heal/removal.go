@@ -3,8 +3,8 @@ package heal
 import (
 	"slices"
 
-	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/measure"
 )
 
@@ -66,9 +66,8 @@ func (g *Group) withoutReplacementOf(node string) *Group {
 }
 
 // forcedQuestion bars the copy's own node, which a policy may well admit.
-func (p *planner) forcedQuestion(g *Group, moving *Copy, t targets) *policy.Input {
-	in := p.question(g, moving, t)
-	holder := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Name == moving.Node })
-	in.Candidates[holder].Node.Failures.Barred = "the copy has to leave it"
-	return in
+func (p *planner) forcedQuestion(g *Group, moving *Copy, t targets) target.Question {
+	q := p.question(g, moving, t)
+	q.MayStay = false
+	return q
 }

@@ -32,7 +32,8 @@ func (p *planner) restingMove(g *Group) (s Step, rests bool) {
 		return s, false
 	}
 	lenient := targets{unsteady: true, anyZone: true, leftOnce: c.gain.Score <= 0}
-	question := p.balancingQuestion(g, g.on(c.from), lenient)
+	q := p.balancingQuestion(g, g.on(c.from), lenient)
+	question := q.Input()
 	target := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Name == c.to })
 	why := question.Candidates[target].Node.Failures.Barred
 	s = Step{Do: Wait, Group: g.Name, From: c.from, To: c.to, Cause: api.CauseBalance, Reason: c.why, Question: question}
@@ -82,7 +83,7 @@ func (p *planner) avoidsAnyNode(g *Group) bool {
 	if len(g.Moves) == 0 {
 		return false
 	}
-	deciding := p.Policies.Deciding(p.plainQuestion(g, nil))
+	deciding := p.deciding(p.plainQuestion(g, nil))
 	return slices.ContainsFunc(p.Nodes, func(n Node) bool {
 		isAvoided := g.restsFrom(&n) || p.whyNoReturn(g, n.Name, deciding, false) != ""
 		return isAvoided && g.on(n.Name) == nil

@@ -2,13 +2,13 @@ package heal
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/measure"
 	"lockstep/router/settings"
 )
@@ -30,11 +30,6 @@ const (
 	maxReasons = 6
 )
 
-const (
-	inOtherSite = "it is in another site"
-	fewerZones  = "the group's votes would span fewer zones, or depend on one"
-)
-
 // targets says which nodes a choice admits.
 type targets struct {
 	unsteady bool // also those that have not answered for long enough
@@ -46,6 +41,7 @@ type targets struct {
 // choice is the policies' answer about one copy.
 type choice struct {
 	question *policy.Input
+	refusals []target.Refusal
 	from, to string // to is empty if the copy must go and no node can take it
 	why      string
 	isForced bool // the copy's node may not keep it
@@ -54,9 +50,10 @@ type choice struct {
 
 func (c *choice) stays() bool { return c.to == c.from }
 
-func (p *planner) choose(g *Group, question *policy.Input) choice {
-	d := p.Policies.Decide(question)
-	c := choice{question: question, from: question.Holders[0].Node, to: d.Choice(), why: d.Reason(), gain: d.Gain}
+func (p *planner) choose(g *Group, q target.Question) choice {
+	answer := target.Choose(q)
+	d := answer.Decision
+	c := choice{question: answer.Input, refusals: answer.Refusals, from: q.From, to: answer.Node, why: d.Reason(), gain: d.Gain}
 	c.isForced = !slices.Contains(d.Best, c.from)
 	if c.isForced {
 		reason, _, _ := strings.Cut(strings.TrimPrefix(c.why, c.from+": "), "; ") // the rest is about the other nodes
@@ -86,49 +83,45 @@ func (p *planner) preferSteady(t targets, choose func(targets) choice) choice {
 }
 
 // question asks where a copy should go by itself.
-func (p *planner) question(g *Group, moving *Copy, t targets) *policy.Input {
-	in := p.plainQuestion(g, moving)
-	for i := range in.Candidates {
-		if n := &p.Nodes[i]; g.on(n.Name) == nil {
-			in.Candidates[i].Node.Failures.Barred = p.whyUnfit(g, moving, n, t)
-		}
+func (p *planner) question(g *Group, moving *Copy, t targets) target.Question {
+	q := p.plainQuestion(g, moving)
+	q.Zones = target.KeepZones
+	if t.anyZone {
+		q.Zones = target.AnyZone
 	}
-	return in
+	for i := range q.Nodes {
+		q.Nodes[i].Avoided = p.whyAvoided(g, &p.Nodes[i], t)
+	}
+	return q
 }
 
-// plainQuestion leaves the choice to the policies alone. moving is nil for an additional copy.
-func (p *planner) plainQuestion(g *Group, moving *Copy) *policy.Input {
-	in := &policy.Input{Now: p.Now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}}
+// plainQuestion has none of the rules of this package. moving is nil for an additional copy.
+func (p *planner) plainQuestion(g *Group, moving *Copy) target.Question {
+	q := target.Question{Now: p.Now, Policies: p.Policies, Group: g.Name, Labels: g.Labels, Bytes: g.Bytes, MayStay: true}
 	if moving != nil {
-		in.Holders = []policy.Holder{{Node: moving.Node, Held: g.heldFor(moving.Node)}}
-	}
-	in.Candidates = make([]policy.Candidate, len(p.Nodes))
-	for i := range p.Nodes {
-		n, c := &p.Nodes[i], &in.Candidates[i]
-		o := g.on(n.Name)
-		c.Node, c.Partition = n.Node, partitionOf(o)
-		c.Node.Partitions += p.added[n.Name]
-		switch {
-		case !n.Answers:
-			c.Node.Failures.Barred = "the node is silent" // a policy may admit unavailable nodes
-		case o != nil && o.Leaving:
-			c.Node.Failures.Barred = "it is still removing its copy"
+		q.From, q.Held, q.Standby = moving.Node, g.heldFor(moving.Node), moving.Kind != api.KindData
+		if at := p.node(moving.Node); moving.Kind == api.KindStandby && at.Passive {
+			q.Site = at.Site
 		}
 	}
-	in.Recount()
-	return in
+	q.Nodes = make([]target.Node, len(p.Nodes))
+	for i := range p.Nodes {
+		n, shown := &p.Nodes[i], &q.Nodes[i]
+		*shown = target.Node{
+			Node: n.Node, Answers: n.Answers, Drained: n.Drained, Passive: n.Passive,
+			Disk: measure.Space{Total: n.DiskBytes, Room: n.Room}, DiskLow: n.DiskLow,
+		}
+		shown.Partitions += p.added[n.Name]
+		if o := g.on(n.Name); o != nil {
+			shown.Has, shown.Leaving = o.Kind, o.Leaving
+		}
+	}
+	return q
 }
 
-func partitionOf(o *Copy) *policy.Partition {
-	switch {
-	case o == nil || o.Leaving:
-		return nil
-	case o.Kind == api.KindData:
-		return &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
-	case o.Kind == api.KindStandby:
-		return &policy.Partition{Role: policy.RoleStandby, Status: policy.Available}
-	}
-	return &policy.Partition{Role: policy.RoleWitness, Status: policy.Available}
+// deciding returns the policy that decides on a question.
+func (p *planner) deciding(q target.Question) *policy.Policy {
+	return p.Policies.Deciding(q.PlainInput())
 }
 
 // heldFor returns how long ago a move brought a copy to its node. Other copies are older than any hold.
@@ -141,23 +134,13 @@ func (g *Group) heldFor(node string) time.Duration {
 	return policy.MaxHold
 }
 
-// whyUnfit says why a node without a copy can't take this one, whatever the policies say, or returns "".
-func (p *planner) whyUnfit(g *Group, moving *Copy, n *Node, t targets) string {
+// whyAvoided says why no copy goes to a node by itself now, although the node may have it, or returns "".
+func (p *planner) whyAvoided(g *Group, n *Node, t targets) string {
 	switch {
-	case !n.Answers:
-		return "the node is silent"
-	case n.Drained:
-		return "the node is drained"
-	case !p.isInRightSite(moving, n):
-		return inOtherSite
 	case g.Primary != "" && !p.hears(g, n.Name):
 		return "the group's primary doesn't hear it"
-	case !n.hasRoomFor(g):
-		return "its disk lacks room for twice the copy's size"
 	case g.restsFrom(n):
 		return "a move to it was cancelled less than " + settings.Span(restTime) + " ago"
-	case !t.anyZone && p.harmsZones(g, moving, n):
-		return fewerZones
 	case t.onlyIdle && p.receiving[n.Name]:
 		return "it receives another copy"
 	case !t.unsteady && g.steadyLeft(n) > 0:
@@ -166,45 +149,10 @@ func (p *planner) whyUnfit(g *Group, moving *Copy, n *Node, t targets) string {
 	return ""
 }
 
-func (n *Node) hasRoomFor(g *Group) bool {
-	disk := measure.Space{Total: n.DiskBytes, Room: n.Room}
-	return !n.DiskLow && disk.HasRoomFor(g.Bytes)
-}
-
 func (g *Group) restsFrom(n *Node) bool {
 	return slices.ContainsFunc(g.Moves, func(r Record) bool {
 		return r.To == n.Name && r.Status == api.MoveCancelled && r.Age < restTime
 	})
-}
-
-// isInRightSite keeps the copies of a standby site there, and all others in the active site.
-func (p *planner) isInRightSite(moving *Copy, n *Node) bool {
-	if moving != nil && moving.Kind == api.KindStandby && p.node(moving.Node).Passive {
-		return n.Site == p.node(moving.Node).Site
-	}
-	return !n.Passive
-}
-
-// harmsZones reports whether a vote would leave a zone without one, or give one zone the majority.
-func (p *planner) harmsZones(g *Group, moving *Copy, n *Node) bool {
-	if moving.Kind != api.KindData {
-		return false
-	}
-	zonesBefore, survivedBefore := p.spread(g, moving, p.node(moving.Node))
-	zonesAfter, survivesAfter := p.spread(g, moving, n)
-	return zonesAfter < zonesBefore || (survivedBefore && !survivesAfter)
-}
-
-// spread counts the zones of a group's votes with one of them on a node, and tells whether any zone may fail.
-func (p *planner) spread(g *Group, moving *Copy, at *Node) (zones int, survivesZone bool) {
-	votes, all := map[string]int{at.Labels["zone"]: 1}, 1
-	for _, o := range g.Copies {
-		if o.Kind == api.KindData && !o.Leaving && o.Node != moving.Node {
-			votes[p.node(o.Node).Labels["zone"]]++
-			all++
-		}
-	}
-	return len(votes), 2*slices.Max(slices.Collect(maps.Values(votes))) < all
 }
 
 func (g *Group) steadyLeft(n *Node) time.Duration { return min(steadyTime, g.HealAfter) - n.Steady }
@@ -232,18 +180,15 @@ func (p *planner) noTarget(g *Group, c choice) Obstacle {
 	if c.to != "" {
 		return Obstacle{}
 	}
-	_, e := p.Policies.Explain(c.question)
 	var reasons []string
-	for _, x := range e.Candidates {
-		if g.on(x.Node) == nil && len(reasons) < maxReasons {
-			reasons = append(reasons, x.Node+": "+withoutOtherGroup(p.node(x.Node), g, x.Reason))
-		}
+	for _, r := range c.refusals[:min(len(c.refusals), maxReasons)] {
+		reasons = append(reasons, r.Node+": "+r.Why)
 	}
 	if reasons == nil {
 		return Obstacle{Why: "every node has a copy already", Do: "add a node"}
 	}
-	do := fmt.Sprintf("add a node, or make one fit; lockstep partition move %s --from %s --to NODE overrules the policies", g.Name, c.from)
-	if slices.ContainsFunc(e.Candidates, func(x policy.CandidateExplanation) bool { return strings.Contains(x.Reason, fewerZones) }) {
+	do := fmt.Sprintf("add a node, or make one fit; lockstep partition move %s --from %s --to NODE takes any zone, and overrules the policies with --overrule-policy", g.Name, c.from)
+	if slices.ContainsFunc(c.refusals, func(r target.Refusal) bool { return r.Why == target.FewerZones }) {
 		do += "; moves=balance accepts another zone until this one returns"
 	}
 	return Obstacle{Why: "no node can take it (" + strings.Join(reasons, "; ") + ")", Do: do}

@@ -7,11 +7,12 @@ import (
 	"lockstep/router/api"
 )
 
-// Watch remembers since when nodes answer, copies are lost and new copies stand still. The zero value has seen
-// nothing. A leader begins with that, because it can't know what happened while another one decided.
+// Watch remembers since when nodes answer, copies are lost or misplaced, and new copies stand still. The zero value
+// has seen nothing. A leader begins with that, because it can't know what happened while another one decided.
 type Watch struct {
 	answering map[string]time.Time
 	lost      map[place]time.Time
+	misplaced map[place]time.Time
 	joining   map[place]standing
 }
 
@@ -28,7 +29,7 @@ const unknownLag = math.MaxUint64
 
 // After returns the watch that has also seen the cluster at this time. What the cluster doesn't show is forgotten.
 func (w Watch) After(now time.Time, c *Cluster) Watch {
-	next := Watch{map[string]time.Time{}, map[place]time.Time{}, map[place]standing{}}
+	next := Watch{map[string]time.Time{}, map[place]time.Time{}, map[place]time.Time{}, map[place]standing{}}
 	for i := range c.Nodes {
 		if n := &c.Nodes[i]; n.Answers {
 			next.answering[n.Name] = since(w.answering, n.Name, now)
@@ -39,6 +40,11 @@ func (w Watch) After(now time.Time, c *Cluster) Watch {
 		g := &c.Groups[i]
 		if !g.hasMajority() {
 			continue
+		}
+		for _, m := range c.Misplaced(g) {
+			if at := (place{g.Name, m.Node}); !g.on(m.Node).Joining {
+				next.misplaced[at] = since(w.misplaced, at, now)
+			}
 		}
 		for _, o := range g.Copies {
 			at, n := place{g.Name, o.Node}, c.node(o.Node)
@@ -88,6 +94,7 @@ func (w Watch) Fill(now time.Time, c *Cluster) {
 			o := &g.Copies[k]
 			at := place{g.Name, o.Node}
 			o.Lost = now.Sub(since(w.lost, at, now))
+			o.Misplaced = now.Sub(since(w.misplaced, at, now))
 			if s, ok := w.joining[at]; ok {
 				o.Stalled = now.Sub(s.since)
 			}

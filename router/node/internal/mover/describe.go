@@ -96,3 +96,12 @@ func (s *Service) describeGroup(cat *catalog.Catalog, row catalog.Group) heal.Gr
 	}
 	return g
 }
+
+// outlineGroup describes only what the catalog knows of a group, which costs much less than its status.
+func outlineGroup(cat *catalog.Catalog, row *catalog.Group) *heal.Group {
+	g := &heal.Group{Name: row.Name, Labels: row.Labels, Mode: row.Settings().Moves}
+	for _, p := range cat.Replicas(row.Name) {
+		g.Copies = append(g.Copies, heal.Copy{Node: cat.NodeName(p.Node), Kind: p.Kind, Leaving: p.Leaving})
+	}
+	return g
+}

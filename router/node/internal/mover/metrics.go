@@ -11,7 +11,7 @@ func newEndedCounter() *prometheus.CounterVec {
 		Name: "lockstep_moves_ended_total",
 		Help: "Automatic moves of copies that were done or cancelled while this node led the catalog.",
 	}, []string{"cause", "status"})
-	for _, cause := range []string{api.CauseHeal, api.CauseBalance} {
+	for _, cause := range []string{api.CauseHeal, api.CausePolicy, api.CauseBalance} {
 		counter.WithLabelValues(cause, api.MoveDone)
 		counter.WithLabelValues(cause, api.MoveCancelled)
 	}

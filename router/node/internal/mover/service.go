@@ -153,6 +153,9 @@ func hasWork(cat *catalog.Catalog, c *heal.Cluster) bool {
 		if _, runs := runningMove(cat, g.Name); runs || g.Settings().Moves == settings.MovesBalance {
 			return true
 		}
+		if len(c.Misplaced(outlineGroup(cat, g))) > 0 {
+			return true
+		}
 	}
 	return false
 }
