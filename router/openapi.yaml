@@ -3444,7 +3444,7 @@ components:
         group: {type: string}
         from: {type: string}
         to: {type: string, description: Missing if no node can take the copy}
-        cause: {type: string, enum: [heal, balance, operator]}
+        cause: {type: string, enum: [heal, policy, balance, operator]}
         reason: {type: string}
         status: {type: string, enum: [running, next, waiting, blocked, done, cancelled], description: 'A waiting move begins once its cause is gone, and a blocked one needs an operator'}
         detail: {type: string, description: 'Why it waits, is blocked or was cancelled'}
@@ -3919,6 +3919,7 @@ components:
         copies: {type: integer, format: int64}
         labels: {type: object, additionalProperties: {type: string}}
         settings: {type: object, additionalProperties: true}
+        overrule_policy: {type: boolean, description: 'Admits nodes that the policy for copy excludes, but none without room. The audit log records it'}
     PartitionSpec:
       type: object
       description: 'A copy to add.'
@@ -3928,6 +3929,7 @@ components:
         replaces: {type: string, description: 'The node whose copy of the group leaves when this one votes'}
         from: {type: string, description: 'Another group that the node leaves'}
         kind: {type: string, enum: [data, standby], description: 'A standby has no vote, and needs format 7. The default is the kind of the replaced copy, or else data'}
+        overrule_policy: {type: boolean, description: 'Admits nodes that the policy for copy excludes, but none without room. The audit log records it'}
     PartitionChange:
       type: object
       description: 'The kind that a copy gets.'

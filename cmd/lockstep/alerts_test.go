@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,14 +32,11 @@ func TestSlowAlertsFire(t *testing.T) {
 	}
 	must(t, "cert", "ca", "--dir", c.dir)
 	must(t, "cert", "client", "admin", "--dir", c.dir)
+	// Backups fail because their folder is below a file.
+	flags := []string{"--backup-dir", c.file("ca.crt") + "/backups", "--backup-cluster", "never", "--tasks-commands", "/bin/false"}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		must(t, "cert", "node", name, "--dir", c.dir, "--days", "2")
-		// Backups fail because their folder is below a file, and n3 considers its disk full.
-		with := append(c.trust(name), "--backup-dir", c.file("ca.crt")+"/backups", "--backup-cluster", "never", "--tasks-commands", "/bin/false")
-		if name == "n3" {
-			with = append(with, "--disk-reserve", fmt.Sprint(uint64(1)<<60))
-		}
-		c.start(name, with...)
+		c.start(name, slices.Concat(c.trust(name), flags)...)
 	}
 	c.ready(c.client("ca.crt"), "n1", "n2", "n3")
 	do := func(args ...string) {
@@ -51,6 +49,12 @@ func TestSlowAlertsFire(t *testing.T) {
 			return out + errs, code == 0
 		})
 	}
+	do("group", "create", "bank", "--nodes", "n1,n2,n3")
+	do("group", "create", "full", "--nodes", "n3")
+	// n3 considers its disk full from now on. It would have refused the copies.
+	c.nodes["n3"].end(syscall.SIGTERM)
+	c.start("n3", slices.Concat(c.trust("n3"), flags, []string{"--disk-reserve", fmt.Sprint(uint64(1) << 60)})...)
+	c.ready(c.client("ca.crt"), "n1", "n2", "n3")
 	do("auth", "enable", "--out", c.file("admin.token"))
 	t.Setenv("LOCKSTEP_TOKEN_FILE", c.file("admin.token"))
 	do("token", "create", "prometheus", "--role", "metrics", "--out", c.file("prometheus.token"))
@@ -59,8 +63,6 @@ func TestSlowAlertsFire(t *testing.T) {
 		fmt.Sprintf("tls_config: {ca_file: %q}", c.file("ca.crt")),
 		fmt.Sprintf("authorization: {credentials_file: %q}", c.file("prometheus.token")))
 
-	do("group", "create", "bank", "--nodes", "n1,n2,n3")
-	do("group", "create", "full", "--nodes", "n3")
 	do("schema", "apply", "bank", c.file("schema.yaml"))
 	do("policy", "apply", c.file("fails.yaml"))
 	do("policy", "apply", c.file("vacant.yaml"))
