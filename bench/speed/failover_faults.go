@@ -105,7 +105,7 @@ func restartAll(_ context.Context, c *cluster.Cluster) (b injectedFault, err err
 }
 
 // probeHandover asks the current primary to be the primary. If the cluster supports planned
-// handovers, this changes nothing.
+// handovers, this moves nothing.
 func probeHandover(ctx context.Context, c *cluster.Cluster) error {
 	name, err := c.Primary(ctx)
 	if err != nil {

@@ -113,7 +113,8 @@ func (p *planner) bestMove(g *Group) (best choice, wanted bool) {
 			continue
 		}
 		c := p.best(g, func(t targets) choice { return p.weigh(g, o, t) })
-		if !c.stays() {
+		isPinned := o.Node == g.Pinned && !c.isForced // the primary couldn't stay without the copy
+		if !c.stays() && !isPinned {
 			choices = append(choices, c)
 		}
 	}

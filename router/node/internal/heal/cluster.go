@@ -57,6 +57,7 @@ type Group struct {
 	HealAfter time.Duration
 	Bytes     int64  // of its largest copy
 	Primary   string // empty if it has none, or takes no changes
+	Pinned    string // the node that an operator has chosen as its primary
 	Copies    []Copy
 	// Moves has its latest automatic moves, the oldest first.
 	Moves []Record

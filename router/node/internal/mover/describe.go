@@ -72,7 +72,7 @@ func (s *Service) describeGroups(cat *catalog.Catalog) []heal.Group {
 
 func (s *Service) describeGroup(cat *catalog.Catalog, row catalog.Group) heal.Group {
 	set, status := row.Settings(), s.Monitor.GroupStatus(cat, row)
-	g := heal.Group{Name: row.Name, Labels: row.Labels, Mode: set.Moves, HealAfter: set.HealAfter}
+	g := heal.Group{Name: row.Name, Labels: row.Labels, Mode: set.Moves, HealAfter: set.HealAfter, Pinned: status.Pinned}
 	if health := status.GroupHealth.Status; health == api.HealthAvailable || health == api.HealthDegraded {
 		g.Primary = status.Primary
 	}
