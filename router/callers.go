@@ -81,7 +81,7 @@ func (s *Server) identify(rq *Request) *api.Problem {
 		return api.Unauthenticated(err.Error())
 	}
 	if rq.needsLease() {
-		return s.checkLease(rq.Directory, rq.Group)
+		return s.checkLease(rq.Directory, rq.leaseGroup())
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"slices"
 	"time"
 
 	"lockstep/router/api"
@@ -48,14 +49,31 @@ func (s *Server) checkCertificate(rq *Request) *api.Problem {
 	return nil
 }
 
-// needsLease reports whether a caller that can be revoked asks for a group's data. A recovery needs the other requests.
+// outageRoutes are the routes without a group that show only the cluster's condition. Operators need them most during an outage.
+var outageRoutes = []string{
+	"auth", "backup_verify", "backups", "cluster_backup", "cluster_restore", "format", "groups", "log_ends",
+	"metrics", "moves", "node", "nodes", "openapi", "site_failover", "sites", "status",
+}
+
+// needsLease reports whether a caller that can be revoked asks for data. A recovery needs the other requests.
 func (rq *Request) needsLease() bool {
 	if rq.Caller == nil || rq.Caller.IsRecovery() {
 		return false
 	}
-	asksGroup := rq.Group != "" && rq.route.Where != AnyNode // the plan of a recovery only names one
+	if rq.Group == "" { // a change needs the catalog's majority anyway
+		return rq.reads() && !slices.Contains(outageRoutes, rq.route.Name)
+	}
+	asksGroup := rq.route.Where != AnyNode // the plan of a recovery only names one
 	needs := rq.method.Needs
 	return asksGroup && (needs == AnyCaller || needs == MayAdminister && rq.reads())
+}
+
+// leaseGroup returns the group whose majority can confirm the caller's rights, or "". Routes of tasks have it as a parameter.
+func (rq *Request) leaseGroup() string {
+	if rq.Group != "" {
+		return rq.Group
+	}
+	return rq.Text("group")
 }
 
 // checkLease refuses access to a group's data once the node's lease has ended. An open cluster needs none.

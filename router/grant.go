@@ -22,6 +22,8 @@ type grant struct {
 	group string
 	// leased is set if the request ends with the node's lease on the rights.
 	leased bool
+	// leaseGroup can confirm the rights while the catalog can't.
+	leaseGroup string
 	// holder is the caller if the request ends with its epoch. The log refuses each line of a stream instead.
 	holder *callers.Token
 	// settled is a directory that allows the request for as long as it is current.
@@ -30,7 +32,7 @@ type grant struct {
 
 // grantOf must be called from the handler. Its result is safe for concurrent use.
 func (s *Server) grantOf(rq *Request) *grant {
-	st := &grant{srv: s, by: credentialsOf(rq), needs: rq.method.Needs, group: rq.Group, leased: rq.needsLease()}
+	st := &grant{srv: s, by: credentialsOf(rq), needs: rq.method.Needs, group: rq.Group, leased: rq.needsLease(), leaseGroup: rq.leaseGroup()}
 	if rq.Caller.IsTask() && !rq.has(recalls) {
 		st.holder = rq.Caller
 	}
@@ -50,7 +52,7 @@ func (st *grant) check() *api.Problem {
 		return nil
 	}
 	if st.leased {
-		if p := st.srv.checkLease(d, st.group); p != nil {
+		if p := st.srv.checkLease(d, st.leaseGroup); p != nil {
 			return p
 		}
 	}
