@@ -162,6 +162,9 @@ func (t *transfer) write(w *file.Write) (r stepResult, p *api.Problem) {
 	if refusal := t.checkRetention(w); refusal != nil {
 		return t.refuseUnlessFinished(w, refusal)
 	}
+	if w.Step.Begin && t.local.isLate(w.Key, t.senderClock()) { // only its beginning, because an upload may outlast key_retention
+		return t.refuseUnlessFinished(w, idExpired(w.Key))
+	}
 	op, result := &Operation{AnyTime: w.Step.Cancel}, any(&r.Progress)
 	if w.Step.Finish {
 		op, result = finishing(w), &r.Stored
@@ -229,6 +232,7 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 		h.SetBytesV("Idempotency-Key", key) // see mayBeRetry
 	}
 	t.nameCaller(h)
+	t.passClock(h)
 	if err := t.passEra(h); err != nil {
 		return nil, err
 	}

@@ -57,3 +57,17 @@ func TestFileCancelReportsEachUpload(t *testing.T) {
 	}
 	wantParts(t, errs.String(), "one", "two", "format 7")
 }
+
+func TestFileListShowsOneRevision(t *testing.T) {
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Header.Get("Prefer") == "list=whole":
+			fmt.Fprint(w, `{"revision": 1, "files": [{"path": "a.txt"}, {"path": "b.txt"}]}`)
+		case r.URL.Query().Has("after"):
+			fmt.Fprint(w, `{"revision": 2, "files": [{"path": "later.txt"}]}`)
+		default:
+			fmt.Fprint(w, `{"revision": 1, "files": [{"path": "a.txt"}], "next": "a.txt"}`)
+		}
+	})
+	wantOutcome(t, []string{"--server", s.URL}, 0, "b.txt", "file", "list", "bank")
+}

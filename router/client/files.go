@@ -153,6 +153,12 @@ func (f *Files) Page(ctx context.Context, o ListFilesOptions) (*FilePage, error)
 	return f.page(ctx, o, nil)
 }
 
+// WholePage is Page without a limit on the number of files, so they are all of one revision. Only a list
+// of over 16 MiB has a next page.
+func (f *Files) WholePage(ctx context.Context, o ListFilesOptions) (*FilePage, error) {
+	return f.page(ctx, o, wholeList())
+}
+
 // wholeList returns the header that asks for all pages in one answer, and so at one revision.
 // Nodes of earlier versions ignore it, and a list of over 16 MiB still has a next page.
 func wholeList() http.Header { return http.Header{"Prefer": {"list=whole"}} }
@@ -182,7 +188,7 @@ func (f *Files) List(ctx context.Context, o ListFilesOptions) iter.Seq2[*FileInf
 	ctx = f.client.KeepCaller(ctx)
 	return func(yield func(*FileInfo, error) bool) {
 		for o := o; ; {
-			page, err := f.page(ctx, o, wholeList())
+			page, err := f.WholePage(ctx, o)
 			if err != nil {
 				yield(nil, err)
 				return

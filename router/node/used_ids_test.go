@@ -65,6 +65,26 @@ func testALateRetryRunsOnNoRoute(t *testing.T) {
 	send("procedure", "/transactions", bill).is(200)
 }
 
+func TestAnUploadDoesNotBeginUnderALateID(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		m := cluster(t, 1, 0)[0]
+		m.createOnce("shop", `"n1"`)
+		const made, late = 1_800_000_000, 1_800_000_000 + 2*24*3600
+		put := func(name string, clock int, body string, headers ...string) reply {
+			key := fmt.Sprintf("Idempotency-Key: c-%d-AbCdEfGhIjKlMnO%s", made, name)
+			return m.send("PUT", "/v1/groups/shop/files/"+name, body, append(headers, key, fmt.Sprint("Lockstep-Clock: ", clock))...)
+		}
+		put("a", late, "abc").is(422, `"code":"id_expired"`)
+		put("a", late, "abc", "Content-Range: bytes 0-2/6").is(422, `"code":"id_expired"`)
+
+		put("b", made, "abc", "Content-Range: bytes 0-2/6").is(202)
+		put("b", late, "def", "Content-Range: bytes 3-5/6").is(201)
+
+		put("c", made, "abc").is(201)
+		put("c", late, "abc").is(201) // its outcome is still there
+	})
+}
+
 func TestARetryFindsItsOutcomeUnderAnotherName(t *testing.T) {
 	simulate(t, testARetryFindsItsOutcomeUnderAnotherName)
 }

@@ -57,7 +57,7 @@ folder, or else of the group. With -o json each file is one line, and there is n
 			o.Prefix = args[1]
 		}
 		for {
-			page, err := files.Page(cmd.Context(), o)
+			page, err := files.WholePage(cmd.Context(), o)
 			if err != nil {
 				return err
 			}
