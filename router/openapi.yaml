@@ -3347,6 +3347,7 @@ components:
         filter: {type: string, description: 'An expression over value and key'}
         push: {$ref: '#/components/schemas/Push'}
         expect: {type: object, additionalProperties: true, description: 'All settings of the consumer, as GET has shown them. If it has others by now, the request fails with changed'}
+        only_create: {type: boolean, description: 'If the consumer exists, the request fails with changed'}
     Consumer:
       type: object
       required: [name, topic, mode, lease, paused, waiting, leased, acknowledged, redelivered, dead]

@@ -115,6 +115,16 @@ func (c *Consumer) Put(ctx context.Context, cfg ConsumerConfig) (info ConsumerIn
 	return info, err
 }
 
+// Create is Put for a consumer that doesn't exist yet. Otherwise it fails with the code changed. It needs format 10.
+func (c *Consumer) Create(ctx context.Context, cfg ConsumerConfig) (info ConsumerInfo, err error) {
+	body := struct {
+		ConsumerConfig
+		OnlyCreate bool `json:"only_create"`
+	}{cfg, true}
+	info.Raw, err = c.send(ctx, identifiedCall(http.MethodPut, c.topic.path("consumers", c.name), ""), body, &info)
+	return info, err
+}
+
 // Change is Put for a consumer that still has the settings was, as Info has returned them. Otherwise it fails
 // with the code changed. It needs format 10.
 func (c *Consumer) Change(ctx context.Context, was, cfg ConsumerConfig) (info ConsumerInfo, err error) {

@@ -29,6 +29,8 @@ type consumerSpec struct {
 	Push        *topic.Push    `json:"push"`
 	// Expect has the settings that the consumer must still have, as its status shows them.
 	Expect *consumerSpec `json:"expect"`
+	// OnlyCreate refuses the put if the consumer exists.
+	OnlyCreate bool `json:"only_create"`
 }
 
 // config parses the settings. at is the spec's JSON pointer.
@@ -39,13 +41,18 @@ func (s *consumerSpec) config(at string) (topic.Config, *api.Problem) {
 	return config, cmp.Or(badLease, badAttempts)
 }
 
-// operation returns the put, which is conditional if the spec expects settings.
+// operation returns the put, which is conditional if the spec expects settings or no consumer.
 func (s *consumerSpec) operation(ref topic.Ref, config topic.Config, from topic.From) (program.Typed, *api.Problem) {
-	if s.Expect == nil {
+	switch {
+	case s.OnlyCreate && s.Expect != nil:
+		return program.Typed{}, api.Invalid("/only_create", "a new consumer has no settings to expect: leave out one of the two")
+	case s.OnlyCreate:
+		return topic.CreateConsumer(ref, config, from), nil
+	case s.Expect == nil:
 		return topic.PutConsumer(ref, config, from), nil
 	}
 	was, p := s.Expect.config("/expect")
-	if s.Expect.Expect != nil || len(s.Expect.From) > 0 {
+	if s.Expect.Expect != nil || s.Expect.OnlyCreate || len(s.Expect.From) > 0 {
 		p = api.Invalid("/expect", "it takes only settings, and neither from nor expect")
 	}
 	return topic.ChangeConsumer(ref, was, config, from), p

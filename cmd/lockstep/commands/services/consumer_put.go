@@ -61,10 +61,12 @@ func (f *consumerFlags) put(ctx context.Context, c *client.Consumer) (client.Con
 	if err != nil {
 		return before, err
 	}
+	var after client.ConsumerInfo
 	if isNew {
-		return c.Put(ctx, config)
+		after, err = c.Create(ctx, config)
+	} else {
+		after, err = c.Change(ctx, before.ConsumerConfig, config)
 	}
-	after, err := c.Change(ctx, before.ConsumerConfig, config)
 	// A cluster before format 10 refuses the condition. A mistake in the settings is refused once more.
 	if client.HasCode(err, "malformed") || client.HasCode(err, "invalid") {
 		return c.Put(ctx, config)
