@@ -53,7 +53,7 @@ func (standardOutput) Discard()      {}
 func (standardOutput) InPlace() bool { return true }
 
 // Renewal reports whether a command may replace the lasting token with this id in a file.
-type Renewal func(cmd *cobra.Command, args []string, file, id string) (bool, error)
+type Renewal func(cmd *cobra.Command, args []string, id string) (bool, error)
 
 // Token is Secret for a command that prints a token. Without --overwrite, it replaces only a short-lived token,
 // or one that it renews. renews may be nil.
@@ -66,7 +66,7 @@ func (a *App) Token(c *cobra.Command, renews Renewal) *cobra.Command {
 			return nil
 		}
 		if old.kind == holdsToken && renews != nil {
-			if ok, err := renews(cmd, args, file, old.id); ok || err != nil {
+			if ok, err := renews(cmd, args, old.id); ok || err != nil {
 				return err
 			}
 		}

@@ -68,7 +68,7 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		return enable(a, cmd, conn, form, name)
 	})
 	c.Flags().StringVar(&name, "name", "admin", "name of the admin")
-	return a.Token(c, func(cmd *cobra.Command, _ []string, _, _ string) (bool, error) {
+	return a.Token(c, func(cmd *cobra.Command, _ []string, _ string) (bool, error) {
 		token, err := cli.ConnectionOf(cmd).FindToken()
 		return token != "" && !callers.IsRecovery(token), err // it then creates none
 	})

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -109,13 +107,13 @@ A name may have several tokens, so you can replace one without downtime.`,
 	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "accept client certificates with this name instead of creating a token")
 	limitFlags(c, &spec.Limits)
 	unmatched.warnAfter(a, c)
-	return a.Token(c, func(cmd *cobra.Command, args []string, file, id string) (bool, error) {
-		return isRenewed(cmd, args[0], spec.Roles, file, id)
+	return a.Token(c, func(cmd *cobra.Command, args []string, id string) (bool, error) {
+		return isRenewed(cmd, args[0], id)
 	})
 }
 
 // isRenewed reports whether the token with this id in a file is an earlier one of the caller.
-func isRenewed(cmd *cobra.Command, caller string, roles []string, file, id string) (bool, error) {
+func isRenewed(cmd *cobra.Command, caller, id string) (bool, error) {
 	ctx, cl, release, err := cli.ConnectionOf(cmd).Open(cmd)
 	if err != nil {
 		return false, err
@@ -130,9 +128,7 @@ func isRenewed(cmd *cobra.Command, caller string, roles []string, file, id strin
 			return t.Name == caller, nil
 		}
 	}
-	// It was revoked, or it is another cluster's. That cluster's admin can replace it, unless it is the admin's own.
-	isCallersFile := strings.EqualFold(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), caller)
-	return isCallersFile && !slices.Contains(roles, "admin"), nil
+	return false, nil // it was revoked, or it is another cluster's, and nothing tells the two apart
 }
 
 func tokenSession(a *cli.App) *cobra.Command {
