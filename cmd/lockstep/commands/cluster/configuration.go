@@ -32,9 +32,9 @@ The command asks before that, and before it rewrites a file that has comments. I
 give --yes. Other files are never touched.
 
 Rows, tokens, positions, pauses and deployed programs are not exported. Values that look
-like credentials are written as (hidden). The command asks before it writes a new value
-that could be one, because it has more than words and numbers. In a script give
---plain-values. This needs an admin of the whole cluster.`,
+like credentials are written as (hidden). The command asks before it writes any other
+new variable, argument, payload or path of a URL, because that could be one too. In a
+script give --plain-values. This needs an admin of the whole cluster.`,
 		Example: "  lockstep cluster export --out config",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, _ []string) error {

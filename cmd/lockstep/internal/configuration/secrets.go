@@ -31,20 +31,13 @@ func looksSecret(at, name, text string) bool {
 	return freeText.MatchString(at) && api.LooksSecret(name, text)
 }
 
-var (
-	// publicPart matches the server of a URL, and the name of one of the nodes' secrets.
-	publicPart = regexp.MustCompile(`https?://[^/\s]*|\$\{[^}]*\}`)
-	// longPart matches what stands between the separators of paths, flags and lists, if it is as long as a password.
-	longPart = regexp.MustCompile(`[^\s/\\_.,:;=@"'(){}\[\]-]{7,}`)
-	// ordinaryPart matches a number with its unit, a word in one case, and words such as readOnly.
-	ordinaryPart = regexp.MustCompile(`^(\d+[A-Za-z]{0,3}|\$?\p{Lu}+|\$?\pL[\p{Ll}\p{Lo}]+(\p{Lu}\p{Ll}{2,})*)$`)
-)
+// publicPart matches the server of a URL, the name of one of the nodes' secrets, and the scheme of an Authorization header.
+var publicPart = regexp.MustCompile(`https?://[^/\s]*/?|\$\{[^}]*\}|^(Bearer|Basic) `)
 
-// isDoubtful reports whether a text has a part that is neither a word nor a number, as hunter2 is. Versions and ids look
-// like that too, so an export doesn't hide it, but asks.
+// isDoubtful reports whether a text has room for a credential. Nothing tells a plain password from a setting,
+// so an export doesn't hide it, but asks.
 func isDoubtful(text string) bool {
-	parts := longPart.FindAllString(publicPart.ReplaceAllString(text, " "), -1)
-	return slices.ContainsFunc(parts, func(part string) bool { return !ordinaryPart.MatchString(part) })
+	return strings.TrimSpace(publicPart.ReplaceAllString(text, "")) != ""
 }
 
 // unreviewed returns the pointers of the doubtful texts that an export would write as they are, and that the file lacks so far.
