@@ -68,7 +68,7 @@ func (c *securedConsole) leavesOutTotals() {
 func (c *securedConsole) asksForTheTimeZone() {
 	c.open("#/groups/shop/tables/visits/add")
 	c.sees("h2", "visits")
-	c.choosesCSV(`"at\n2026-04-03 10:00\n"`)
+	c.choosesCSV(`"at\n2026-04-03 00:00\n"`)
 	c.sees(".problem", "it has no offset; choose the time zone")
 	c.tablesPick("#time-zone", "utc")
 	c.sees("#add-rows", "Add the rows")

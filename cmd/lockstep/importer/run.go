@@ -216,7 +216,8 @@ func (j *job) resume(ctx context.Context) error {
 	if i < 0 && j.MayStart {
 		return nil
 	} else if i < 0 {
-		return fmt.Errorf("you have no import %q into %s; see lockstep import %s %s --list; if the group has lost it, leave out --resume", j.ID, j.Table, j.Group, j.Table)
+		return fmt.Errorf("you have no import %q into %s; see lockstep import %s %s --list; a group forgets all but 1,000 imports, "+
+			"so look for its rows, and only if they are missing leave out --resume", j.ID, j.Table, j.Group, j.Table)
 	}
 	p := list[i]
 	if json.Unmarshal([]byte(p.Note), &j.note) != nil {

@@ -43,7 +43,7 @@ type column struct {
 	remarks    []string
 	digits     [2][]byte // the current number in each reading
 
-	hasLocalTimes bool // a cell has a time without an offset, so midnight is a time too
+	hasLocalTimes bool // a cell has a time without an offset, so a mere day needs the zone too
 	hasElapsed    bool // a cell has a format such as [h]:mm, so it is no time of day
 
 	currency     string // of the first amount that has one; in a sheet also another unit

@@ -90,7 +90,7 @@ var conversions = [][3]string{
 	{"timestamp", "3. März 2026", `"2026-03-03T00:00:00Z"`},
 	{"timestamp", "4/4/2026 3pm GMT", `"2026-04-04T15:00:00Z"`},
 	{"timestamp", "2026-04-03 10:00", "!…is ambiguous: use --time-zone UTC…--time-zone Local…"},
-	{"timestamp", "2026-04-03 00:00:00", `"2026-04-03T00:00:00Z"`},
+	{"timestamp", "2026-04-03 00:00:00", "!…--time-zone…"},
 	{"timestamp", "31.12.99", "!the year may be 1999 or 2099; add --first-year…"},
 	{"timestamp", "03/04/2026", "!…--date-order dmy for 3 April 2026, or --date-order mdy for 4 March 2026"},
 	{"timestamp", "13/04/26", "!…--date-order ymd for 26 April 2013"},
@@ -105,6 +105,11 @@ func TestConversions(t *testing.T) {
 			expect(t, readAll(t, strings.NewReader(oneCell(c[0], c[1])), Options{}).rows, "2:"+c[2])
 		})
 	}
+}
+
+func TestMidnightInASheetNeedsAZoneIfItsFormatShowsIt(t *testing.T) {
+	const sheet = `<row><c t="inlineStr"><is><t>timestamp</t></is></c></row><row><c s="1"><v>46115</v></c></row>`
+	expect(t, readAll(t, strings.NewReader(testWorkbook("", sheet)), Options{}).rows, "2:!…--time-zone…")
 }
 
 func TestMidnightAmongOtherTimesNeedsAZoneToo(t *testing.T) {

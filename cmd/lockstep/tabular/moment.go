@@ -29,6 +29,7 @@ type moment struct {
 	possible  readings
 	shortYear bool
 	clock     time.Duration
+	hasClock  bool // the text has a time, even if that is midnight
 	zoned     bool
 	offset    int // in seconds
 }
@@ -165,7 +166,7 @@ func parseMoment(text []byte) (m moment, err error) {
 	}
 	if s.skip("," + spaces); len(s.rest) > 0 {
 		s.accept("t", "at ")
-		if m.clock, ok = s.clock(); !ok {
+		if m.clock, m.hasClock = s.clock(); !m.hasClock {
 			return m, errDate
 		}
 	}

@@ -65,6 +65,7 @@ func parseFormat(id int, code string) (f numberFormat) {
 	if code == "" || len(code) > maxCodeBytes {
 		f.clock = id >= 18 && id <= 21 || id == 32 || id == 33 || id >= 45 && id <= 47
 		f.date = !f.clock && (id >= 14 && id <= 22 || id >= 27 && id <= 36 || id >= 50 && id <= 58)
+		f.clock = f.clock || id == 22 // it has both
 		f.elapsed = id == 46
 		return f
 	}

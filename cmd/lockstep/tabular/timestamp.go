@@ -97,7 +97,7 @@ func (r *Reader) appendTimestamp(dst []byte, c *column, text []byte) ([]byte, er
 	switch {
 	case m.zoned:
 		t = t.Add(-time.Duration(m.offset) * time.Second)
-	case r.options.TimeZone == "" && (m.clock != 0 || c.hasLocalTimes):
+	case r.options.TimeZone == "" && (m.hasClock || c.hasLocalTimes):
 		c.hasLocalTimes = true
 		return nil, &AmbiguousError{
 			Column:   c.name,

@@ -145,7 +145,10 @@ func (b *workbook) number(text []byte, format numberFormat) Cell {
 			ms = -ms
 		}
 		text = time.UnixMilli(epoch.UnixMilli()+ms).UTC().AppendFormat(nil, "2006-01-02 15:04:05.999")
-		return Cell{bytes.TrimSuffix(text, []byte(" 00:00:00")), Plain}
+		if !format.clock {
+			text = bytes.TrimSuffix(text, []byte(" 00:00:00"))
+		}
+		return Cell{text, Plain}
 	}
 	if !allDigits(text) {
 		text = value.AppendDouble(nil, f) // 1.1 is stored as 1.1000000000000001

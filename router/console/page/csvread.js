@@ -97,7 +97,7 @@ function readings({ type }, cell, ways, separator) {
   const plain = /^\d+$|^\d{4}-/.test(text);
   return (plain ? [undefined] : pointed ? ["."] : ways).map(way => {
     try {
-      return { way, currency, value: readValue(type, text, way), isWallTime: type === "timestamp" && lacksOffset(text.trim()) };
+      return { way, currency, value: readValue(type, text, way), isWallTime: type === "timestamp" && lacksOffset(text.trim()), hasClock: text.includes(":") };
     } catch (e) {
       if (!(e instanceof Unreadable)) throw e;
       return /^(null|\\N|N\/A|NA|none)$/i.test(text) ? { value: null } : { way, message: e.message, fits: e instanceof Unfit };

@@ -2,7 +2,7 @@
 
 const minute = 60e3, day = 24 * 60 * minute;
 
-/** @typedef {{value?: any, isWallTime?: boolean, message?: string, ambiguous?: boolean}} Reading a wall time's value ends with Z */
+/** @typedef {{value?: any, isWallTime?: boolean, hasClock?: boolean, message?: string, ambiguous?: boolean}} Reading a wall time's value ends with Z */
 
 /** inLocalZone returns the instant at which this computer's clock shows a time. @param {Reading} reading @returns {Reading} */
 function inLocalZone({ value }) {
@@ -20,6 +20,6 @@ function inLocalZone({ value }) {
 export function withZone(column, zone) {
   if (zone === "local") return column.map(reading => reading.isWallTime ? inLocalZone(reading) : reading);
   if (zone === "utc") return column;
-  const hasClock = reading => reading.isWallTime && !/T00:00:00(\.0+)?Z$/.test(reading.value);
-  return column.map(reading => hasClock(reading) ? { ambiguous: true, message: "it has no offset; choose the time zone" } : reading);
+  const needsZone = reading => reading.isWallTime && reading.hasClock;
+  return column.map(reading => needsZone(reading) ? { ambiguous: true, message: "it has no offset; choose the time zone" } : reading);
 }
