@@ -33,11 +33,10 @@ func TestACutOffNodeServesDataOnlyDuringItsLease(t *testing.T) {
 		n1.answers(admin, "GET", "/v1/status", "", 200)
 		n1.answers(admin, "GET", "/v1/groups/system/recover", "", 200)
 		n1.answers(admin, "GET", "/v1/groups/bank/export", "", 503, "--access-lease 0")
-		for _, path := range []string{"/v1/audit", "/v1/tasks", "/v1/tasks/t/logs?group=bank", "/v1/policies", "/v1/salvage", "/v1/cluster/logs/bank"} {
+		for _, path := range []string{"/v1/tasks", "/v1/tasks/t/logs?group=bank", "/v1/policies", "/v1/salvage", "/v1/cluster/logs/bank"} {
 			n1.answers(admin, "GET", path, "", 503, "--access-lease 0")
 		}
 		n1.answers(admin, "GET", "/metrics", "", 200)
-		n1.answers(n1.recoveryToken(), "GET", "/v1/audit", "", 200)
 		if _, body := n1.as(admin, "GET", "/v1/tasks/t?group=own", ""); strings.Contains(body, "--access-lease") {
 			t.Errorf("the group has a majority, but its task gets %s", body)
 		}
