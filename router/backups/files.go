@@ -105,6 +105,11 @@ func (s *Store) Stream(ctx context.Context, w Writing) error {
 // StreamSummed is Stream, and returns the size and the SHA-256 of the stored bytes.
 func (s *Store) StreamSummed(ctx context.Context, w Writing) (size int64, sum [sha256.Size]byte, err error) {
 	stored := sha256.New()
+	if s.sendsDirectly(w.Name) {
+		size, err = s.sendDirectly(ctx, &w, stored)
+		copy(sum[:], stored.Sum(nil))
+		return size, sum, err
+	}
 	err = s.spool.make(w.Name, true, func(f *os.File) (err error) {
 		size, err = s.fill(f, &w, stored)
 		return err

@@ -33,6 +33,8 @@ type Config struct {
 	// Place is a folder or s3://BUCKET/PREFIX. Spool is the staging folder for a bucket.
 	Place string
 	Spool string
+	// MayStage reports whether a group's file may wait in Spool. Otherwise it is sent from memory. It is optional.
+	MayStage func(group string) bool
 	Server
 	Node string // the node's id, because names can repeat across clusters
 	// Keep limits the number of a group's full backups, and MaxAge their age. Zero means no limit.
@@ -142,6 +144,13 @@ type Writing struct {
 // Write makes a backup. After an error no file has its name, but Resume may still upload it.
 func (s *Store) Write(ctx context.Context, w Writing) (bytes int64, err error) {
 	s.spool.removeLeftovers(w.Group)
+	if s.sendsDirectly(w.Name) {
+		bytes, err = s.sendDirectly(ctx, &w, sha256.New())
+		if err == nil {
+			w.Note(bytes)
+		}
+		return bytes, err
+	}
 	err = s.spool.make(w.Name, false, func(f *os.File) (err error) {
 		if bytes, err = s.fill(f, &w, sha256.New()); err != nil {
 			return err
@@ -168,11 +177,11 @@ type diskFile interface {
 	io.ReadSeeker
 }
 
-// fill writes the file, checks it and reads it back. It adds the stored bytes to sum, a new SHA-256.
-func (s *Store) fill(f diskFile, w *Writing, sum hash.Hash) (int64, error) {
-	out, err := sealed(io.MultiWriter(system.SyncInPieces(f), sum), s.to)
+// writeChecked writes the bytes to store, and checks the content on the way.
+func (s *Store) writeChecked(to io.Writer, w *Writing) error {
+	out, err := sealed(to, s.to)
 	if err != nil {
-		return 0, fmt.Errorf("encrypt the backup: %w", err)
+		return fmt.Errorf("encrypt the backup: %w", err)
 	}
 	read, along := io.Pipe()
 	checked := make(chan error, 1)
@@ -190,10 +199,15 @@ func (s *Store) fill(f diskFile, w *Writing, sum hash.Hash) (int64, error) {
 	if wrong := <-checked; err == nil {
 		err = wrong
 	}
-	if err == nil {
-		err = out.Close()
-	}
 	if err != nil {
+		return err
+	}
+	return out.Close()
+}
+
+// fill writes the file, checks it and reads it back. It adds the stored bytes to sum, a new SHA-256.
+func (s *Store) fill(f diskFile, w *Writing, sum hash.Hash) (int64, error) {
+	if err := s.writeChecked(io.MultiWriter(system.SyncInPieces(f), sum), w); err != nil {
 		return 0, err
 	}
 	if err := f.Sync(); err != nil {

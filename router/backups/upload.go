@@ -102,12 +102,18 @@ func (b *bucket) put(ctx context.Context, file, name string, resume bool, progre
 	if err == nil {
 		return nil
 	}
-	if u.id != "" && !u.resumable {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortWait)
-		defer cancel()
-		_ = b.abort(ctx, u.key, u.id) // if this fails too, a sweep or a lifecycle rule removes the parts
-	}
+	u.giveUp(ctx)
 	return fmt.Errorf("write %s to the bucket %s: %w", name, b.name, err)
+}
+
+// giveUp removes the parts of a failed upload, unless a later call will use them.
+func (u *upload) giveUp(ctx context.Context) {
+	if u.id == "" || u.resumable {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortWait)
+	defer cancel()
+	_ = u.abort(ctx, u.key, u.id) // if this fails too, a sweep or a lifecycle rule removes the parts
 }
 
 // find looks for an unfinished upload of the file, and for its parts.
@@ -141,15 +147,24 @@ func (u *upload) find(ctx context.Context) error {
 	}
 }
 
+// begin gets an id for the upload, unless it has one.
+func (u *upload) begin(ctx context.Context) error {
+	if u.id != "" {
+		return nil
+	}
+	err := u.do(ctx, mayPut, func(ctx context.Context) (err error) {
+		u.id, err = u.core.NewMultipartUpload(ctx, u.name, u.key, minio.PutObjectOptions{})
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("begin the upload: %w", err)
+	}
+	return nil
+}
+
 func (u *upload) send(ctx context.Context, f io.ReaderAt, size int64, progress func(sent, all int64)) error {
-	if u.id == "" {
-		err := u.do(ctx, mayPut, func(ctx context.Context) (err error) {
-			u.id, err = u.core.NewMultipartUpload(ctx, u.name, u.key, minio.PutObjectOptions{})
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("begin the upload: %w", err)
-		}
+	if err := u.begin(ctx); err != nil {
+		return err
 	}
 	each := max(minPartBytes, (size/maxParts+1<<20)&^(1<<20-1))
 	var parts []minio.CompletePart
