@@ -1249,6 +1249,7 @@ paths:
         - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
         - {name: keep_sequences, in: query, schema: {type: boolean}, description: 'Don''t let the sequences of an earlier state jump by a million'}
+        - {name: overrule_policy, in: query, schema: {type: boolean}, description: 'Let the data reach nodes that the policy for copy excludes, for the new group or its original. The audit log records it'}
         - {name: settings, in: query, schema: {type: boolean}, description: 'The group gets the recorded settings and labels by default. With true, a recording that lacks them is refused; false gives it the defaults'}
         - {name: history, in: query, schema: {type: boolean}, description: 'Whether the group keeps the past, in which its readers see deleted rows. A fork needs this parameter; a recording keeps its past by default'}
         - {name: cluster, in: query, schema: {type: boolean}, description: 'The group is part of the restore that /v1/cluster/restore has begun'}
@@ -1275,6 +1276,7 @@ paths:
         - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
         - {name: keep_sequences, in: query, schema: {type: boolean}, description: 'Don''t let the sequences of an earlier state jump by a million'}
+        - {name: overrule_policy, in: query, schema: {type: boolean}, description: 'Let the data reach nodes that the policy for copy excludes, for the new group or its original. The audit log records it'}
         - {name: settings, in: query, schema: {type: boolean}, description: 'The group gets the recorded settings and labels by default. With true, a recording that lacks them is refused; false gives it the defaults'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
@@ -1895,6 +1897,7 @@ paths:
       description: 'The fork continues after `outcome_unknown`. Repeat the request to wait for it.'
       parameters:
         - {name: as, in: query, required: true, schema: {type: string}, description: 'The new group'}
+        - {name: overrule_policy, in: query, schema: {type: boolean}, description: 'Let the data reach nodes that the policy for copy excludes, for the new group or its original. The audit log records it'}
         - {name: by, in: query, schema: {type: string}, description: 'Who asks, for the record'}
         - {name: id, in: query, schema: {type: string}, description: 'Needed if the group has set-aside data with several ids'}
         - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Chooses the data by its failover instead'}

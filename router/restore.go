@@ -120,6 +120,8 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	spec.Name, spec.Wait, spec.By, from = rq.Group, rq.Timeout, string(args.Peek("by")), string(args.Peek("from"))
 	spec.WithSettings, spec.OfCluster = rq.Flag("settings", false), rq.Flag("cluster", false)
 	spec.KeepSequences = rq.Flag("keep_sequences", false)
+	spec.OverrulePolicy = rq.Flag("overrule_policy", false)
+	rq.OverrulesPolicy = spec.OverrulePolicy && !rq.isMiddlePart()
 	spec.DefaultSettings = !rq.Flag("settings", true)
 	spec.NoHistory = rq.route.Name == routeRestoreNoHistory || !rq.Flag("history", true)
 	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {
@@ -153,6 +155,11 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	}
 	if spec.OfCluster && (from != "" || args.Has("at") || args.Has("history")) {
 		return wrong("cluster: send the group's recording up to the point, and leave out from, at and history")
+	}
+	if spec.OverrulePolicy { // the policies are the cluster's, so a tenant's admin can't lift them
+		if p := rq.Require(callers.Operate, ""); p != nil {
+			return spec, from, p
+		}
 	}
 	if spec.OfCluster {
 		return spec, from, rq.Require(callers.Administer, "")

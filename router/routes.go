@@ -145,7 +145,7 @@ func (s *Server) recordingRoutes() []Route {
 		Verb: POST, Needs: MayAdminister, Traits: drains, Precheck: s.checkRestore, Serve: s.restore,
 		Params: []Param{
 			Text("from"), Text("at"), Text("nodes"), Number("copies", 1, math.MaxInt32), Text("by"),
-			Text("upload"), Number("offset", 0, math.MaxInt64), Flag("settings"), Flag("keep_sequences"),
+			Text("upload"), Number("offset", 0, math.MaxInt64), Flag("settings"), Flag("keep_sequences"), Flag("overrule_policy"),
 		},
 	}
 	restoreAll := restore

@@ -108,7 +108,8 @@ func TestSlowARestoreGivesNobodyMoreAccess(t *testing.T) {
 			writeFile(t, name, "damaged")
 		}
 	}
-	limited.on(fresh).says(`(?s)can't be read.*thief \S+ was revoked.*old-copy allows too few`, restore...)
+	fresh.fails("no node may store eu (the policy old-copy requires", restore...)
+	limited.on(fresh).says(`(?s)can't be read.*thief \S+ was revoked.*old-copy requires`, append(restore, "--overrule-policy")...)
 	thief.on(fresh).fails("revoked", "sql", "eu", "select * from accounts")
 	clerk.on(fresh).run("sql", "eu", "select * from accounts")
 	clerk.on(fresh).fails("seats", "sql", "eu", "select * from seats")
@@ -170,12 +171,12 @@ func TestSlowARestoreTellsRevokedTokensFromUnknownOnes(t *testing.T) {
 	ready(t, fresh.servers)
 	fresh.says(`access:\n  the token revenant \S+ was revoked\nThey`, "cluster", "restore", vault, "--plan") // the snapshot has brought it back
 	proxy := fresh.proxyThatDrops("us")
-	leaver.on(ledgers{servers: proxy}).fails("repeat the command", "cluster", "restore", folders[0], "--yes")
+	leaver.on(ledgers{servers: proxy}).fails("repeat the command", "cluster", "restore", folders[0], "--yes", "--overrule-policy")
 	admin.on(fresh).fails("old-nodes", "group", "create", "other", "--copies", "1")
 
 	admin.run("token", "revoke", "leaver", "--yes")
 	admin.run("cluster", "backup", "--out", vault)
-	leaver.on(fresh).says(`(?s)leaver \S+ was revoked.*a clone's`, "cluster", "restore", folders[0])
+	leaver.on(fresh).says(`(?s)leaver \S+ was revoked.*a clone's`, "cluster", "restore", folders[0], "--overrule-policy")
 	for _, revoked := range []ledgers{thief, leaver} {
 		revoked.on(fresh).fails("revoked", "sql", "eu", "select * from seats")
 	}

@@ -51,7 +51,9 @@ type RestoreSpec struct {
 	// AtRevision and AtMillis are the last revision or time to restore. 0 means everything.
 	AtRevision uint64
 	AtMillis   int64
-	// Bytes is the recording's size, if positive.
+	// FewerCopies lowers Copies if the policies allow fewer nodes.
+	FewerCopies bool
+	// Bytes is the expected size, if positive.
 	Bytes int64
 	// By is who asked for it, for the record.
 	By   string

@@ -56,6 +56,8 @@ type SalvageSpec struct {
 	By    string `json:"by,omitempty"`
 	After uint64 `json:"after,omitempty"`
 	Limit int    `json:"limit,omitempty"`
+	// OverrulePolicy is that of the fork.
+	OverrulePolicy bool `json:"overrule_policy,omitempty"`
 	// Through, if set, makes a discard fail if a copy has a later revision.
 	Through *uint64 `json:"through,omitempty"`
 }

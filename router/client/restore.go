@@ -44,6 +44,9 @@ type RestoreOptions struct {
 	WithHistory bool
 	// KeepSequences keeps the sequences from jumping by a million, so they may issue a number twice.
 	KeepSequences bool
+	// OverrulePolicy admits nodes that the policy for copy excludes, and a group that its original's policy wouldn't bind.
+	// The audit log records it.
+	OverrulePolicy bool
 }
 
 // Restore creates a new group from a recording, or from another group's history if body is nil. It
@@ -69,6 +72,7 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 	}
 	setFlag(query, "history", o.WithHistory && o.From != "" && !o.NoHistory)
 	setFlag(query, "keep_sequences", o.KeepSequences)
+	setFlag(query, "overrule_policy", o.OverrulePolicy)
 	if o.OfCluster {
 		query.Set("cluster", "true")
 	}

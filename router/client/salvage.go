@@ -16,6 +16,8 @@ type SalvageOptions struct {
 	After    uint64 // the member "next" of the previous page
 	Limit    uint64 // the most transactions in the page
 	ID       string // the data's id, as SetAside lists it; needed if the group has several
+	// OverrulePolicy is as in RestoreOptions, for the fork.
+	OverrulePolicy bool
 }
 
 func (o SalvageOptions) query() url.Values {
@@ -23,6 +25,7 @@ func (o SalvageOptions) query() url.Values {
 	setNumber(query, "failover", o.Failover)
 	setNumber(query, "after", o.After)
 	setNumber(query, "limit", o.Limit)
+	setFlag(query, "overrule_policy", o.OverrulePolicy && o.As != "")
 	if o.ID != "" {
 		query.Set("id", o.ID)
 	}

@@ -116,7 +116,7 @@ func (n *Node) wire() (err error) {
 	})
 	n.backups, err = backup.New(backup.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
-		Remote: n.remote, Exporter: n.exporter, Admin: n.admin, Cluster: n.monitor,
+		Remote: n.remote, Exporter: n.exporter, Admin: n.admin, Placer: n.placer, Peers: n.peers, Cluster: n.monitor,
 	})
 	if err != nil {
 		return err

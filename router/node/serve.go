@@ -87,6 +87,7 @@ func (n *Node) servePeers() {
 	n.peers.Handle(service.Heartbeat, n.monitor.ServeHeartbeats)
 	n.peers.Handle(service.Export, n.exporter.ServeExport)
 	n.peers.Handle(service.Changes, n.exporter.ServeChanges)
+	n.peers.Handle(service.Stage, n.backups.ServeStage)
 	n.peers.Handle(service.SQL, n.serveRelay)
 	n.peers.HandleCall(service.Status, n.monitor.AnswerStatus)
 	n.peers.HandleCall(service.Announce, n.leadership.AnswerAnnounce)

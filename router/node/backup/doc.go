@@ -11,6 +11,10 @@
 // replica. Package reconcile takes the same steps as for a recovery. SweepRestores removes folders
 // that no group starts from.
 //
+// Only a node that the policies allow, and that has room, stages data on its disk (stage.go). Any other
+// passes a recording on to a node that gets a replica (relay.go), and sends backups from memory. A new group
+// needs consent if its original's require wouldn't bind it. A relay that breaks leaves only a folder to sweep.
+//
 // A group without history gets its state rewritten in that folder first, so no file of a replica ever has
 // what was left out. The table recoveries says which group and revision a fork comes from.
 //

@@ -19,12 +19,13 @@ const forkAdvice = "This happens after copies have differed. Fork the present st
 // Fork creates a group from another group's current or past state. A past state comes from the log
 // if that is complete and leads to it, and otherwise from this node's backups.
 func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string) (api.Restored, error) {
-	if _, err := bk.mayRestore(ctx, &spec); err != nil {
+	if err := bk.MayRestore(ctx, spec); err != nil {
 		return api.Restored{}, err
 	}
-	if _, exists := bk.Catalog.Current().Group(group); !exists { // mayRestore has let the catalog catch up
+	if _, exists := bk.Catalog.Current().Group(group); !exists { // MayRestore has let the catalog catch up
 		return api.Restored{}, api.UnknownGroup(group)
 	}
+	spec.Bytes = bk.sizeOf(bk.Catalog.Current(), group)
 	begin, cancel := context.WithTimeout(ctx, timing.DefaultWait)
 	defer cancel()
 	from := "now"

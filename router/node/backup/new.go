@@ -7,12 +7,14 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
 	"lockstep/engine/store"
+	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/export"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
@@ -41,7 +43,9 @@ type Manager struct {
 func New(d Deps) (bk *Manager, err error) {
 	bk = &Manager{Deps: d, restores: make(chan struct{}, maxRestores), restoring: map[uint64]bool{}}
 	if cfg := &d.Self.Config; cfg.BackupDir != "" {
-		bk.backups, err = backups.New(cfg.Backups(d.Self.ID.String()))
+		place := cfg.Backups(d.Self.ID.String())
+		place.MayStage = bk.mayStageBackup
+		bk.backups, err = backups.New(place)
 	}
 	return bk, err
 }
@@ -56,6 +60,8 @@ type Deps struct {
 	Remote   Remote
 	Exporter Exporter
 	Admin    Admin
+	Placer   Placer
+	Peers    remote.Peers
 	Cluster  Cluster // may be nil
 }
 
@@ -81,6 +87,7 @@ type Replicas interface {
 type Monitor interface {
 	AskSilent(cat *catalog.Catalog)
 	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
+	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
 }
 
 // Cluster is implemented by monitor.Monitor.
@@ -98,6 +105,12 @@ type Exporter interface {
 	Export(ctx context.Context, group string, o api.ExportOptions) (api.Recording, error)
 	ExportLocal(ctx context.Context, c *replica.Replica, o api.ExportOptions) (*export.Recording, error)
 	Reserve() (release func(), err error)
+}
+
+// Placer is implemented by placer.Placer.
+type Placer interface {
+	Escapes(cat *catalog.Catalog, from, to policy.Group) *policy.Ban
+	MayStore(cat *catalog.Catalog, group string, labels map[string]string, node txlog.NodeID) error
 }
 
 // Admin is implemented by admin.Admin.

@@ -22,7 +22,6 @@ import (
 	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/backups"
-	"lockstep/router/callers"
 	"lockstep/router/node/admin"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/clusterbackup"
@@ -37,7 +36,7 @@ import (
 // nodes.
 const restoredCopies = 3
 
-// Restore creates a group from a recording. It builds the state on this node and then adds the
+// Restore creates a group from a recording. An allowed node builds the state and then adds the
 // group in one catalog transaction. A failure before that transaction leaves only a folder, which
 // is removed. After it, package reconcile finishes the work.
 func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Reader) (api.Restored, error) {
@@ -46,8 +45,7 @@ func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 
 // restore is Restore. settings replaces those of the recording, unless it is empty.
 func (bk *Manager) restore(ctx context.Context, spec api.RestoreSpec, file io.Reader, settings string) (api.Restored, error) {
-	basis := bk.Catalog.Current() // the nodes and the first revision fit only its era
-	nodes, err := bk.mayRestore(ctx, &spec)
+	err := bk.MayRestore(ctx, spec)
 	if err != nil {
 		return api.Restored{}, err
 	}
@@ -58,21 +56,12 @@ func (bk *Manager) restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	if err != nil {
 		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
-	settings = cmp.Or(settings, begin.Settings)
-	leftOut, err := takeSettings(&spec, settings, bk.Catalog.Current())
-	if hasCatalogRows(begin.Group, settings) {
-		spec.Labels = callers.ReservedLabels(spec.Labels)
-	}
-	if err == nil && settings != "" && !spec.DefaultSettings {
-		nodes, err = bk.mayRestore(ctx, &spec) // policies may choose by its labels
-	}
-	var share clusterbackup.Group // zero unless the group continues
-	if err == nil && spec.OfCluster {
-		share, err = shareOf(bk.Catalog.Current(), spec.Name)
-	}
-	if err != nil {
-		return api.Restored{}, err
-	}
+	return bk.stage(ctx, order{Spec: spec, Original: begin.Group, Settings: cmp.Or(settings, begin.Settings)}, file)
+}
+
+// build makes the state on this node's disk, and adds the group.
+func (bk *Manager) build(ctx context.Context, s *staging, file io.Reader) (api.Restored, error) {
+	spec, basis, share := s.spec, s.basis, s.share
 	select {
 	case bk.restores <- struct{}{}:
 		defer func() { <-bk.restores }()
@@ -92,7 +81,7 @@ func (bk *Manager) restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	if bk.Self.Halted("restore " + spec.Name) {
 		return api.Restored{}, errors.New("halted")
 	}
-	doc, err := restoredGroup(&spec, nodes, bk.Self.ID, shard, share.FirstShard, done, bk.Self.Clock.Now())
+	doc, err := restoredGroup(&spec, s.nodes, bk.Self.ID, shard, share.FirstShard, done, bk.Self.Clock.Now())
 	if err != nil {
 		return api.Restored{}, err
 	}
@@ -102,14 +91,8 @@ func (bk *Manager) restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	bk.Catalog.Refresh()
 	bk.Self.Log.Info("restored a group from a recording", "group", spec.Name, "recording_of", done.Group, "revision", done.To.Revision, "by", spec.By)
 	r, err := bk.awaitRestored(ctx, &spec, done)
-	r.LeftOut, r.SettingsUnknown = leftOut, settings == ""
+	r.LeftOut, r.SettingsUnknown = s.leftOut, s.order.Settings == ""
 	return r, err
-}
-
-// MayRestore checks a request before the client sends the recording.
-func (bk *Manager) MayRestore(ctx context.Context, spec api.RestoreSpec) error {
-	_, err := bk.mayRestore(ctx, &spec)
-	return err
 }
 
 // checkMagic checks that file starts like a recording, and returns a reader for all of it.
@@ -129,32 +112,32 @@ func checkMagic(file io.Reader) (io.Reader, error) {
 	return in, nil
 }
 
-// mayRestore runs the checks that don't need the recording, and chooses nodes for the replicas.
-func (bk *Manager) mayRestore(ctx context.Context, spec *api.RestoreSpec) ([]catalog.Node, error) {
+// MayRestore runs the checks that don't need the recording, so a client needn't send that in vain.
+func (bk *Manager) MayRestore(ctx context.Context, spec api.RestoreSpec) error {
 	if err := bk.Catalog.CatchUp(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	cat := bk.Catalog.Current()
 	if len(cat.Nodes) == 0 {
-		return nil, &api.Problem{Code: "starting", Group: spec.Name, Detail: "the new cluster has not registered its first node yet: try again in a moment"}
+		return &api.Problem{Code: "starting", Group: spec.Name, Detail: "the new cluster has not registered its first node yet: try again in a moment"}
 	}
-	if len(spec.Nodes) == 0 && spec.Copies == 0 {
-		spec.Copies = min(restoredCopies, len(slices.DeleteFunc(slices.Clone(cat.Nodes), cat.Passive)))
+	// The policies may choose by labels that only the recording has, so they are asked later.
+	spec.OverrulePolicy = true
+	if len(spec.Nodes) == 0 && (spec.Copies == 0 || spec.FewerCopies) {
+		spec.Copies = 1
 	}
 	if err := admin.CheckSpec(spec.GroupSpec); err != nil {
-		return nil, err
+		return err
 	}
 	if _, ok := cat.Group(spec.Name); ok {
-		return nil, &api.Problem{Code: "already_exists", Group: spec.Name, Detail: fmt.Sprintf("there is a group %s, and restoring never changes one: choose another name, or delete it first (lockstep group delete %s)", spec.Name, spec.Name)}
+		return &api.Problem{Code: "already_exists", Group: spec.Name, Detail: fmt.Sprintf("there is a group %s, and restoring never changes one: choose another name, or delete it first (lockstep group delete %s)", spec.Name, spec.Name)}
 	}
 	if cat.Version < catalog.LifecycleVersion {
-		return nil, &api.Problem{Code: "unavailable", Group: spec.Name, Detail: "some nodes run a version that can't restore: wait until all are upgraded"}
-	}
-	if !bk.Self.Meter.Holds(ctx, spec.Bytes) {
-		return nil, &api.Problem{Code: "disk_full", Group: spec.Name, Detail: fmt.Sprintf("the recording has %d bytes, and this node's disk has no room for them: make room, or ask another node", spec.Bytes)}
+		return &api.Problem{Code: "unavailable", Group: spec.Name, Detail: "some nodes run a version that can't restore: wait until all are upgraded"}
 	}
 	bk.Monitor.AskSilent(cat)
-	return bk.Admin.ChooseNodes(cat, spec.GroupSpec, spec.Bytes)
+	_, err := bk.Admin.ChooseNodes(cat, spec.GroupSpec, max(spec.Bytes, 0))
+	return err
 }
 
 // mismatch is the problem of a recording that leads to other data than the group had.
@@ -233,7 +216,9 @@ func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *api.Restor
 	if spec.OfCluster {
 		home.Revision = max(home.Revision, share.Saved.Revision+lostRevisions)
 	}
-	guard := func(r io.Reader) io.Reader { return &diskCheckReader{contextReader{ctx, r}, bk} }
+	guard := func(r io.Reader) io.Reader {
+		return &diskCheckReader{contextReader: contextReader{ctx, r}, manager: bk, group: spec.Name}
+	}
 	done, err = replay.Restore(ctx, guard(file), replay.Restoration{
 		Store:    store.Options{Dir: dir, Cache: bk.Replicas.BlockCache(), Log: bk.Self.Log.With("restoring", spec.Name), MemTableBytes: restoreMemTable},
 		Env:      bk.Self.Env,
@@ -263,19 +248,6 @@ func checkSecrets(spec *api.RestoreSpec, done *replay.Restored) error {
 		}
 	}
 	return nil
-}
-
-// diskCheckReader fails if the disk is low, so that a restore can't stall the node's groups.
-type diskCheckReader struct {
-	contextReader
-	manager *Manager
-}
-
-func (r *diskCheckReader) Read(b []byte) (int, error) {
-	if r.manager.Self.Meter.Sample().DiskLow {
-		return 0, &api.Problem{Code: "disk_full", Detail: "this node's disk has no room for the restored group, and nothing was made: make room, or ask another node"}
-	}
-	return r.contextReader.Read(b)
 }
 
 // restoredGroup builds the transaction that creates a group from a state on the node at. If that

@@ -15,6 +15,7 @@ const (
 	Site      byte = 'W' // failovers between sites
 	Across    byte = 'G' // steps of transactions across groups
 	Runs      byte = 'I' // how far a node has got, and why it stops
+	Stage     byte = 'U' // restores that the sender must not stage on its own disk
 
 	HandOver byte = 'P' // a planned change of the primary
 

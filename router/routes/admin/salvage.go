@@ -32,6 +32,8 @@ func salvageRoutes(s Salvage) []router.Route {
 		if p := api.CheckGroupName(spec.As); p != nil {
 			return p
 		}
+		spec.OverrulePolicy = rq.Flag("overrule_policy", false)
+		rq.OverrulesPolicy = spec.OverrulePolicy
 		return rq.Reply(s.Salvage(ctx, spec))
 	}
 	discard := func(ctx context.Context, rq *router.Request) *api.Problem {
@@ -43,11 +45,12 @@ func salvageRoutes(s Salvage) []router.Route {
 	}
 	failover, after, limit := router.Number("failover", 1, math.MaxInt64), router.Number("after", 0, math.MaxInt64), router.Number("limit", 1, router.MaxPageRows)
 	id := router.Text("id")
+	forkParams := []router.Param{router.Text("as"), router.Text("by"), id, failover, after, limit, router.Flag("overrule_policy")}
 	return []router.Route{
 		{Name: "set_aside", Path: "/v1/salvage", Methods: []router.Method{{Verb: router.GET, Needs: router.MayAdminister, Serve: waiting(list)}}},
 		{Name: "salvage", Path: "/v1/salvage/{name}", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{id, failover, after, limit}, Serve: waiting(show)},
-			{Verb: router.POST, Needs: router.MayAdminister, Params: []router.Param{router.Text("as"), router.Text("by"), id, failover, after, limit}, Serve: waiting(fork)},
+			{Verb: router.POST, Needs: router.MayAdminister, Params: forkParams, Serve: waiting(fork)},
 			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{id, failover, router.Number("through", 0, math.MaxInt64)}, Serve: waiting(discard)},
 		}},
 	}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"lockstep/cmd/lockstep/cli"
-	"lockstep/policy"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/clusterbackup"
 )
@@ -34,6 +32,8 @@ type clusterPlan struct {
 	Policies       int         `json:"policies"`
 	Tasks          int         `json:"tasks"`
 	Notes          []string    `json:"notes"`
+	// Unmet lists the groups for which the policies allow too few nodes.
+	Unmet []unmetPolicy `json:"unmet_policies,omitempty"`
 	// Revocations are the later losses of access that stay in force. Revived are those that a flag undoes.
 	Revocations []string `json:"revocations,omitempty"`
 	Revived     []string `json:"revived,omitempty"`
@@ -101,9 +101,6 @@ func (plan *clusterPlan) fit(nodes []string, voting int) {
 		}
 	}
 	for _, p := range plan.contents.Policies {
-		if limitsCopies(p) {
-			plan.note("If the policy %s allows too few of these nodes, the restore puts copies on others. To avoid that, label the nodes first.", p.Name)
-		}
 		for _, old := range plan.contents.Nodes {
 			if named := regexp.MustCompile(`['"]` + regexp.QuoteMeta(old.Name) + `\\?['"]`); named.MatchString(p.Document) && !slices.Contains(nodes, old.Name) {
 				plan.note("The policy %s names the node %s, which this cluster doesn't have. Change it before you resume.", p.Name, old.Name)
@@ -120,16 +117,6 @@ func (plan *clusterPlan) fit(nodes []string, voting int) {
 		plan.note("Further nodes need a join token, as in the original. Create one with lockstep node token create.")
 	}
 	plan.note("Nodes and their labels, standby copies and sites, join tokens and the audit log are not restored.")
-}
-
-// limitsCopies reports whether a policy may keep copies from some nodes.
-func limitsCopies(p catalog.Policy) bool {
-	d, _ := policy.Parse([]byte(p.Document))
-	if d == nil {
-		return false
-	}
-	forCopies, _ := path.Match(d.Task, policy.TaskCopy)
-	return forCopies && d.Enabled && len(d.Require) > 0
 }
 
 // each passes the recordings of some groups to use, and shows the progress.

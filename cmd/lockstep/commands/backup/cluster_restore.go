@@ -47,6 +47,8 @@ type restoreRun struct {
 	keepSequences bool
 	// incomplete accepts a point that lacks groups.
 	incomplete bool
+	// overrule puts copies on nodes that the policies exclude, if they allow too few.
+	overrule bool
 	// revoked has the ids of the point's tokens that must not come back.
 	revoked []string
 }
@@ -54,7 +56,7 @@ type restoreRun struct {
 func clusterRestore(a *cli.App) *cobra.Command {
 	var from backupFlags
 	var at string
-	var onlyPlan, yes, revive, keepSequences, incomplete bool
+	var onlyPlan, yes, revive, keepSequences, incomplete, overrule bool
 	c := command.Remote(a, &cobra.Command{
 		Use:   "restore SOURCE",
 		Short: "Fill a new, empty cluster from the backup of a whole cluster",
@@ -64,7 +66,8 @@ The nodes may differ in names and number. Applications keep their tokens, ids, s
 consumers and deployed programs.
 
 The command checks all files and shows its plan before it changes anything. If it is
-interrupted, repeat it.
+interrupted, repeat it. The plan lists the policies that the new nodes can't meet. A group
+goes only to nodes that its policy allows, unless you give --overrule-policy.
 
 Give --token-file with the file recovery.token of a new node, or a token of the new
 cluster's admin. Authentication stays on. In an open cluster, it is turned on before any row
@@ -101,7 +104,7 @@ lockstep cluster resume. So you can rehearse this beside the original.`,
 		} else if err != nil {
 			return err
 		}
-		r := &restoreRun{app: a, cmd: cmd, conn: conn, form: form, from: &from, revive: revive, keepSequences: keepSequences, incomplete: incomplete}
+		r := &restoreRun{app: a, cmd: cmd, conn: conn, form: form, from: &from, revive: revive, keepSequences: keepSequences, incomplete: incomplete, overrule: overrule}
 		if r.cl, err = conn.Client(); err != nil {
 			return err
 		}
@@ -109,6 +112,9 @@ lockstep cluster resume. So you can rehearse this beside the original.`,
 		now, err := r.prepare(set, when)
 		if err == nil && form == cli.FormatTable {
 			err = a.ShowValue(form, r.plan, r.plan.write)
+		}
+		if err == nil && !onlyPlan {
+			err = r.checkPolicies()
 		}
 		if err == nil && !onlyPlan && now.Status == api.NotRestored {
 			err = r.confirm(!yes && a.CanAsk(), yes || revive)
@@ -129,6 +135,7 @@ lockstep cluster resume. So you can rehearse this beside the original.`,
 	c.Flags().BoolVar(&revive, reviveFlag, false, "restore tokens and roles as they were at the point, even if they were revoked later")
 	c.Flags().BoolVar(&keepSequences, "keep-sequences", false, keepSequencesHelp)
 	c.Flags().BoolVar(&incomplete, "accept-missing-groups", false, "restore the other groups if the backup lacks some")
+	c.Flags().BoolVar(&overrule, overruleFlag, false, "put copies on nodes that the policies exclude, if they allow too few; the audit log records it")
 	c.Flags().BoolVar(&yes, "yes", false, "confirm the plan without a question; a script needs it if the backup has tokens")
 	return c
 }
@@ -206,9 +213,13 @@ func (r *restoreRun) prepare(set *clusterbackup.Set, at time.Time) (now api.Clus
 	if err != nil {
 		return now, err
 	}
-	r.plan.fit(names, len(slices.DeleteFunc(status.Nodes, func(n api.NodeStatus) bool {
+	voting := slices.DeleteFunc(status.Nodes, func(n api.NodeStatus) bool {
 		return n.Status == "draining" || n.Status == "drained" || n.Dedicated != "" || sites.Standby != "" && n.Labels[catalog.SiteLabel] != sites.Active
-	})))
+	})
+	r.plan.fit(names, len(voting))
+	if err := r.fitPolicies(now, voting); err != nil {
+		return now, err
+	}
 	return now, r.plan.each(ctx, r.app, "checking", r.missing(now), discard)
 }
 
@@ -273,6 +284,7 @@ func (r *restoreRun) fill(now api.ClusterRestore) error {
 	}
 	err := r.plan.each(r.cmd.Context(), r.app, "restoring", r.missing(now), func(g groupPlan, recording io.Reader) error {
 		o := client.RestoreOptions{Copies: g.Copies, By: cli.WhoAmI(), Wait: r.conn.Timeout, WithSettings: true, OfCluster: true, KeepSequences: r.keepSequences}
+		o.OverrulePolicy = r.overrule
 		if err := fitSequencesToNode(r.cmd.Context(), r.cl, &o); err != nil {
 			return err
 		}

@@ -46,6 +46,7 @@ func (f *restoreFlags) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&f.DefaultSettings, "default-settings", false, "give it the default settings and no labels, instead of the original's")
 	c.Flags().BoolVar(&f.NoHistory, "no-history", false, "leave out the past: earlier revisions, deleted rows, ids, messages and drops")
 	c.Flags().BoolVar(&f.KeepSequences, "keep-sequences", false, keepSequencesHelp)
+	c.Flags().BoolVar(&f.OverrulePolicy, overruleFlag, false, "let the data reach nodes that its policy, or its original's, excludes; the audit log records it")
 }
 
 func (f *restoreFlags) check() error {

@@ -59,6 +59,7 @@ which "lockstep restore" opens as a new group.`,
 	s.conn.AddFlags(c)
 	s.form.AddFlag(c)
 	c.Flags().StringVar(&s.As, "as", "", "open the data as a paused fork with this `name`")
+	c.Flags().BoolVar(&s.OverrulePolicy, "overrule-policy", false, "with --as, let the data reach nodes that its policy excludes; the audit log records it")
 	c.Flags().Uint64Var(&s.After, "after", 0, "list the transactions after this `revision`")
 	c.Flags().Uint64Var(&s.Limit, "limit", 0, "list at most this `number` of transactions")
 	c.Flags().StringVar(&s.ID, "id", "", "the `id` in the list, if the group has several")
@@ -78,6 +79,8 @@ func (s *salvage) run(cmd *cobra.Command, args []string) error {
 		return s.runOnFolder(cmd.Context(), args)
 	case s.discard && s.SalvageOptions != client.SalvageOptions{Failover: s.Failover, ID: s.ID}:
 		return cli.Usagef("--discard can't be combined with --as, --after or --limit: look at the data first, and then discard it")
+	case s.OverrulePolicy && s.As == "":
+		return cli.Usagef("--overrule-policy needs --as")
 	case s.As != "" && !cmd.Flags().Changed("timeout"):
 		s.conn.Timeout = cli.OperationTimeout
 	}

@@ -102,13 +102,16 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 		}
 		return groupProblem("already_exists", spec.As, "there is a group %s: give the fork a new name, such as %[1]s-lost", spec.As)
 	}
-	group := api.GroupSpec{Name: spec.As, Copies: min(s.freeNodes(cat), forkCopies)}
+	group := api.GroupSpec{Name: spec.As, Copies: min(s.freeNodes(cat), forkCopies), OverrulePolicy: spec.OverrulePolicy}
+	if original, exists := cat.Group(h.Group); exists {
+		group.Labels = original.Labels
+	}
 	reserved, err := s.wasReserved(cat, h)
 	if err != nil {
 		return err
 	}
 	if reserved {
-		group.Labels = callers.ReservedLabels(nil)
+		group.Labels = callers.ReservedLabels(group.Labels)
 	}
 	return s.read(ctx, h, func(part *partition.Partition) error {
 		out, in := io.Pipe()
@@ -119,7 +122,7 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 		})
 		defer writing.Wait()
 		defer out.Close() // unblocks the writer
-		restore := api.RestoreSpec{GroupSpec: group, Bytes: int64(part.DiskBytes()), By: spec.By, Wait: timing.DefaultWait}
+		restore := api.RestoreSpec{GroupSpec: group, FewerCopies: true, Bytes: int64(part.DiskBytes()), By: spec.By, Wait: timing.DefaultWait}
 		_, err := s.Backup.Restore(ctx, restore, out)
 		return err
 	})
