@@ -108,7 +108,7 @@ func TestSlowARestoreGivesNobodyMoreAccess(t *testing.T) {
 			writeFile(t, name, "damaged")
 		}
 	}
-	fresh.fails("no node may store eu (the policy old-copy requires", restore...)
+	fresh.fails("nothing was changed, because no node may store", restore...)
 	limited.on(fresh).says(`(?s)can't be read.*thief \S+ was revoked.*old-copy requires`, append(restore, "--overrule-policy")...)
 	thief.on(fresh).fails("revoked", "sql", "eu", "select * from accounts")
 	clerk.on(fresh).run("sql", "eu", "select * from accounts")
