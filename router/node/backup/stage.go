@@ -188,7 +188,7 @@ func (bk *Manager) hasRoom(ctx context.Context, bytes int64) bool {
 }
 
 func (bk *Manager) noRoom(group string) error {
-	return &api.Problem{Code: "disk_full", Group: group, Detail: fmt.Sprintf("the disk of %s has no room for the new group, and nothing was made: "+
+	return &api.Problem{Code: "no_room", Group: group, Detail: fmt.Sprintf("the disk of %s has no room for the new group, and nothing was made: "+
 		"make room, or choose other nodes", bk.Self.Config.Name)}
 }
 
