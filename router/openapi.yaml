@@ -174,7 +174,10 @@ paths:
       tags: [groups]
       operationId: deleteGroup
       summary: Delete a group and all its data
-      parameters: [{$ref: '#/components/parameters/WaitParam'}]
+      description: If the cluster has a backup, that gets the group's last writes first. Further writes wait meanwhile.
+      parameters:
+        - {$ref: '#/components/parameters/WaitParam'}
+        - {name: drops, in: query, schema: {type: string, enum: [allow, refuse]}, description: 'Without allow, it fails with drops_data if the backup can''t get the last writes'}
       responses:
         '200': {$ref: '#/components/responses/RemovalAnswer'}
         '202': {$ref: '#/components/responses/RemovalAnswer'}
@@ -1954,6 +1957,19 @@ paths:
       responses:
         '200': {description: Its progress, content: {application/json: {schema: {$ref: '#/components/schemas/FullBackup'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/cluster/backup/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}, description: 'A group, which may have been deleted'}]
+    delete:
+      tags: [recovery]
+      operationId: purgeBackup
+      summary: Remove a group's past from the backups
+      description: |
+        A group that exists keeps a fresh full backup. Deleted groups with that name leave entirely. It needs format 10.
+        After outcome_unknown the purge goes on: repeat the request to wait for its end.
+      parameters: [{name: drops, in: query, schema: {type: string, enum: [allow, refuse]}, description: 'Without allow, it fails with drops_data'}]
+      responses:
+        '200': {description: What was purged, content: {application/json: {schema: {$ref: '#/components/schemas/BackupPurge'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/cluster/logs:
     get:
       tags: [recovery]
@@ -3504,6 +3520,15 @@ components:
         revision: {type: integer, format: int64}
         encrypted: {type: boolean}
         overlaps: {type: boolean, description: 'In a recovery''s plan: another folder got the same log at the same time, so this one may be a clone''s'}
+    BackupPurge:
+      type: object
+      description: 'The result of purging a group''s past from the backups.'
+      required: [group, exists, places]
+      properties:
+        group: {type: string}
+        exists: {type: boolean, description: 'The group lives, and keeps a fresh full backup'}
+        places: {type: array, items: {type: string}, description: 'The folders from which files were removed'}
+        failures: {type: array, items: {type: string}, description: 'The nodes that may still have backups of the single group. Repeat the request then'}
     FullBackup:
       type: object
       description: 'The progress of a fresh full backup.'
@@ -3949,6 +3974,7 @@ components:
         node: {type: string}
         status: {type: string, description: 'Removed, or removing'}
         waiting: {type: array, items: {type: string}, description: 'Nodes that have not wiped their copy. Unavailable nodes do so when they return'}
+        lost: {type: string, description: 'The writes of a deleted group that the backup may lack'}
     Handover:
       type: object
       description: 'The result of a planned handover.'

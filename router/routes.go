@@ -124,7 +124,7 @@ func (s *Server) schemaRoutes() []Route {
 			{Verb: GET, Needs: MayView, Params: withConsistency(Flag("types")), Body: maxSchemaBytes, Traits: Compress, Serve: reading(getSchema)},
 			{
 				Verb: PUT, Needs: MayAdminister, Body: maxSchemaBytes, Traits: Compress | Conditional | guardsSchema, Serve: s.putSchema,
-				Params: []Param{Flag("dry_run"), oneOf("drops", "allow", "refuse"), breaks, Number("language", 1, math.MaxUint32), Flag("update_time_zones")},
+				Params: []Param{Flag("dry_run"), Consent("drops"), breaks, Number("language", 1, math.MaxUint32), Flag("update_time_zones")},
 			},
 		}},
 		{Name: "group_openapi", Path: "/v1/groups/{group}/openapi.yaml", Where: Replica, Methods: []Method{

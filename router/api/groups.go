@@ -172,6 +172,8 @@ type Removal struct {
 	// Waiting lists the nodes that haven't wiped their replica. Unavailable nodes do so when they
 	// return.
 	Waiting []string `json:"waiting,omitempty"`
+	// Lost says which writes of a deleted group the backup may lack.
+	Lost string `json:"lost,omitempty"`
 }
 
 // Handover is the result of a planned handover.

@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -27,12 +28,13 @@ const (
 
 // bucket stores backups on an S3 server.
 type bucket struct {
-	core   minio.Core
-	name   string
-	prefix string // of all keys; empty or ending in a slash
-	root   string // the prefix of the whole place, also in the store of a folder
-	pace   pace
-	found  *findings
+	core     minio.Core
+	name     string
+	prefix   string // of all keys; empty or ending in a slash
+	root     string // the prefix of the whole place, also in the store of a folder
+	pace     pace
+	found    *findings
+	listings *atomic.Int32 // under way, in all folders of the place
 	// patience is how long an interrupted download is retried.
 	patience time.Duration
 }
@@ -64,12 +66,14 @@ func newBucket(place string, on Server) (*bucket, error) {
 	if b.prefix != "" {
 		b.prefix += "/"
 	}
-	b.root, b.found = b.prefix, found
+	b.root, b.found, b.listings = b.prefix, found, new(atomic.Int32)
 	b.pace = pace{silence: DefaultPatience, perByte: byteTime}
 	return b, nil
 }
 
 func (b *bucket) list(ctx context.Context, prefix string) (out []Backup, err error) {
+	b.listings.Add(1)
+	defer b.listings.Add(-1)
 	var listing []minio.ObjectInfo
 	err = b.do(ctx, mayList, func(ctx context.Context) error {
 		listing = nil

@@ -14,6 +14,9 @@ const (
 	// attempts is how often a call may stall. Each attempt waits twice as long as the one before, so
 	// that a lost request is soon repeated, and a slow bucket still works.
 	attempts = 3
+	// The last attempt of a listing waits listingFactor times as long as the first: over a minute by default.
+	// A store may pass over millions of delete markers before it answers.
+	listingFactor = 16
 	// byteTime is the waiting that each byte of an answer earns. A slower trickle counts as a stall.
 	byteTime = time.Millisecond
 	// The system buffers up to bufferedBytes of an upload, and we can't see them move. Each
@@ -27,6 +30,7 @@ var errStalled = errors.New("the bucket has stalled")
 // pace is the slowest progress that a request may make.
 type pace struct {
 	silence, perByte time.Duration
+	last             time.Duration // the least silence of the last attempt
 }
 
 // attempt reaches the transport in the context, through the library.
@@ -40,7 +44,11 @@ type attemptKey struct{}
 // do makes a call of the library that needs a right, and repeats it if it stalls. The library
 // itself repeats what fails in other ways.
 func (b *bucket) do(ctx context.Context, needs right, call func(context.Context) error) error {
-	release, err := b.pace.run(ctx, call)
+	p := b.pace
+	if needs == mayList {
+		p.last = listingFactor * p.silence
+	}
+	release, err := p.run(ctx, call)
 	release()
 	return withRemedy(err, needs)
 }
@@ -59,7 +67,9 @@ func (p pace) run(ctx context.Context, call func(context.Context) error) (releas
 			return func() { cancel(nil) }, err
 		}
 		cancel(nil)
-		p.silence *= 2
+		if p.silence *= 2; try+1 == attempts {
+			p.silence = max(p.silence, p.last)
+		}
 	}
 }
 

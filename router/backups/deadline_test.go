@@ -79,7 +79,7 @@ func (s slowed) Read(p []byte) (int, error) {
 }
 
 func TestSlowIsNotStalled(t *testing.T) {
-	usual := pace{DefaultPatience, byteTime}
+	usual := pace{silence: DefaultPatience, perByte: byteTime}
 	for name, k := range map[string]struct {
 		pace        pace
 		link        link
@@ -89,7 +89,7 @@ func TestSlowIsNotStalled(t *testing.T) {
 		"a slow transfer":      {usual, link{step: time.Second, bytes: 4000}, 1 << 20, 1, nil},
 		"buffers that drain":   {usual, link{think: 30 * time.Second, bytes: 1 << 20}, bufferedBytes, 1, nil},
 		"a slow store":         {usual, link{think: 10 * time.Second, bytes: 100}, 100, 3, nil},
-		"blanks while joining": {pace{time.Minute, time.Minute}, link{step: 10 * time.Second, bytes: 1}, 100, 1, nil},
+		"blanks while joining": {pace{silence: time.Minute, perByte: time.Minute}, link{step: 10 * time.Second, bytes: 1}, 100, 1, nil},
 		"no answer":            {usual, link{think: time.Hour, bytes: 100}, 100, 3, errStalled},
 		"an upload that hangs": {usual, link{step: time.Hour, bytes: 100}, 100, 3, errStalled},
 		"a trickle":            {usual, link{step: time.Second, bytes: 1}, 100, 3, errStalled},
@@ -114,4 +114,20 @@ func TestSlowIsNotStalled(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyTheLastAttemptOfAListingWaitsForAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &bucket{pace: pace{silence: DefaultPatience, perByte: byteTime}}
+		for needs, works := range map[right]bool{mayList: true, mayDelete: false} {
+			err := b.do(t.Context(), needs, func(ctx context.Context) error {
+				r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/", http.NoBody)
+				_, err := watched{link{think: time.Minute, bytes: 1}}.RoundTrip(r)
+				return err
+			})
+			if (err == nil) != works {
+				t.Errorf("%v: %v", needs, err)
+			}
+		}
+	})
 }

@@ -96,6 +96,9 @@ func New(cfg Config) (*Store, error) {
 // Shared reports whether the store is a bucket, which other nodes can read too.
 func (s *Store) Shared() bool { return s.bucket != nil }
 
+// IsListing reports whether a listing of the bucket is under way.
+func (s *Store) IsListing() bool { return s.bucket != nil && s.bucket.listings.Load() > 0 }
+
 // Encrypts reports whether new backups are encrypted.
 func (s *Store) Encrypts() bool { return len(s.to) > 0 }
 

@@ -89,7 +89,7 @@ func (c *Client) PutSchema(ctx context.Context, group string, doc []byte, o Sche
 	if o.IfMatch != "" {
 		r.header.Set("If-Match", o.IfMatch)
 	}
-	return c.changeSchema(ctx, r)
+	return c.withConsent(ctx, r)
 }
 
 // documentType distinguishes JSON from YAML by the first character. The document must be a mapping.

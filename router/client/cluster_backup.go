@@ -37,6 +37,12 @@ func (c *Client) FullBackup(ctx context.Context, since time.Time) (json.RawMessa
 	return c.administer(ctx, http.MethodGet, "/v1/cluster/backup", sinceQuery(since), nil)
 }
 
+// PurgeBackup removes a group's past from the cluster's backups for good, and all backups of deleted groups with its name.
+// If it fails with the code outcome_unknown, the purge goes on: call it again to wait for the end.
+func (c *Client) PurgeBackup(ctx context.Context, group string) (json.RawMessage, error) {
+	return c.administer(ctx, http.MethodDelete, joinPath("/v1/cluster/backup", group, nil), url.Values{"drops": {"allow"}}, nil)
+}
+
 func sinceQuery(since time.Time) url.Values {
 	if since.IsZero() {
 		return nil

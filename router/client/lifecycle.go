@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 )
@@ -52,9 +53,17 @@ func (c *Client) RemovePartition(ctx context.Context, group, node string, wait b
 	return c.administer(ctx, http.MethodDelete, groupPath(group, "partitions", node), waiting(wait), nil)
 }
 
-// DeleteGroup deletes a group with all its copies and data.
+// DeleteGroup deletes a group with all its copies and data. If the cluster has a backup that can't get the
+// group's last writes, it fails with the code drops_data.
 func (c *Client) DeleteGroup(ctx context.Context, group string, wait bool) (json.RawMessage, error) {
 	return c.administer(ctx, http.MethodDelete, groupPath(group), waiting(wait), nil)
+}
+
+// DeleteGroupWithoutBackup is like DeleteGroup, but goes on if the backup can't get the last writes. The answer then has lost.
+func (c *Client) DeleteGroupWithoutBackup(ctx context.Context, group string, wait bool) (json.RawMessage, error) {
+	query := url.Values{"drops": {"allow"}}
+	maps.Copy(query, waiting(wait))
+	return c.withConsent(ctx, &call{method: http.MethodDelete, path: groupPath(group), query: query, write: true, long: true})
 }
 
 func waiting(wait bool) url.Values {

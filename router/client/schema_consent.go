@@ -18,9 +18,9 @@ func setConsent(query url.Values, harm string, allow, refuse bool) {
 	}
 }
 
-// changeSchema sends a change. A node that is not upgraded yet calls a consent malformed, and needs none.
+// withConsent sends a change. A node that is not upgraded yet calls a consent malformed, and needs none.
 // So the request is repeated without it. That is safe, because a newer node then refuses more, not less.
-func (c *Client) changeSchema(ctx context.Context, r *call) (json.RawMessage, error) {
+func (c *Client) withConsent(ctx context.Context, r *call) (json.RawMessage, error) {
 	bare := *r
 	bare.query = maps.Clone(r.query)
 	for _, harm := range []string{"drops", "breaks"} {

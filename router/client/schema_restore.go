@@ -61,5 +61,5 @@ func (c *Client) PurgeDrop(ctx context.Context, group, name string, revision uin
 func (c *Client) changeDrop(ctx context.Context, r *call, revision uint64) (json.RawMessage, error) {
 	setNumber(r.query, "revision", revision)
 	r.method, r.write, r.long = http.MethodPost, true, true
-	return c.changeSchema(ctx, r)
+	return c.withConsent(ctx, r)
 }

@@ -154,6 +154,7 @@ GET /v1/groups/bank/changes?from=0&follow=false
 GET /v1/groups/bank/history
 POST /v1/cluster/backup
 GET /v1/cluster/backup?since=2026-01-31T12:00:00Z
+DELETE /v1/cluster/backup/bank?drops=allow
 GET /v1/cluster/logs
 GET /v1/cluster/logs/system?shard=1
 GET /v1/cluster/restore

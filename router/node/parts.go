@@ -11,6 +11,7 @@ import (
 	"lockstep/router/node/internal/mover"
 	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/internal/salvage"
+	"lockstep/router/node/internal/shipping"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
 	"lockstep/router/node/membership"
@@ -53,6 +54,7 @@ type parts struct {
 	guard      *outvote.Guard
 	salvager   *salvage.Salvager
 	repairer   *repair.Repairer
+	shipping   *shipping.Service
 	mover      *mover.Service
 }
 

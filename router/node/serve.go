@@ -20,6 +20,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/export"
+	"lockstep/router/node/internal/shipping"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
 	"lockstep/router/node/monitor"
@@ -131,6 +132,7 @@ type (
 		*reconcile.Reconciler
 		*recovery.Planner
 		repairer *repair.Repairer
+		shipping *shipping.Service
 	}
 	policiesAPI struct {
 		*placer.Placer
@@ -142,12 +144,14 @@ type (
 	}
 )
 
-// DeleteGroup deletes a group unless a transaction across groups still needs it.
-func (c *clusterAPI) DeleteGroup(ctx context.Context, group string, wait bool) (api.Removal, error) {
+// DeleteGroup deletes a group unless a transaction across groups still needs it, or the backup lacks its last writes.
+func (c *clusterAPI) DeleteGroup(ctx context.Context, group string, wait bool, drops api.Consent) (api.Removal, error) {
 	if err := c.repairer.MayDelete(ctx, group); err != nil {
 		return api.Removal{}, err
 	}
-	return c.Admin.DeleteGroup(ctx, group, wait)
+	return c.shipping.DeleteAfterBackup(ctx, group, drops, func(ctx context.Context) (api.Removal, error) {
+		return c.Admin.DeleteGroup(ctx, group, wait)
+	})
 }
 
 // newRouter puts the HTTP interface in front of the parts.
@@ -160,7 +164,7 @@ func (n *Node) newRouter() error {
 	cfg := router.Defaults()
 	cluster := &clusterAPI{
 		n.catalog, n.replicas, n.monitor, n.exporter, n.leadership, n.verifier,
-		n.admin, n.joiner, n.backups, n.reconciler, n.recovery, n.repairer,
+		n.admin, n.joiner, n.backups, n.reconciler, n.recovery, n.repairer, n.shipping,
 	}
 	cfg.Cluster = cluster
 	cfg.Routes = slices.Concat(adminroutes.Routes(adminroutes.Services{

@@ -27,6 +27,10 @@ import (
 
 // listSubjects returns the services of a node whose parts exist. A new one goes last.
 func (n *Node) listSubjects() subject.List {
+	n.shipping = shipping.New(shipping.Deps{
+		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Exporter: n.exporter, Restorer: n.backups,
+		Policies: n.placer, Across: n.across,
+	}, n.backups.Place())
 	return append(n.workload.Subjects(), // tasks, jobs, push, deployments and mirrors
 		n.placementSubject(),
 		n.backupSubject(),
@@ -36,10 +40,7 @@ func (n *Node) listSubjects() subject.List {
 		n.timerSubject(),
 		n.fileSubject(),
 		n.callSubject(),
-		shipping.Subject(shipping.Deps{
-			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Exporter: n.exporter, Restorer: n.backups,
-			Policies: n.placer,
-		}, n.backups.Place()),
+		n.shipping.Subject(),
 		n.guard.Subject(),
 		n.check.Subject(),
 		dropSubject(),
@@ -76,7 +77,8 @@ func (n *Node) placementSubject() subject.Subject {
 
 func (n *Node) backupSubject() subject.Subject {
 	return subject.Subject{
-		Name: "backups",
+		Name:     "backups",
+		ByItself: n.shipping.ExpirySteps(),
 		Questions: subject.Questions{
 			"backups": func(ctx context.Context, q remote.Question) (any, error) {
 				return n.backups.ListLocal(ctx, q.Group), nil

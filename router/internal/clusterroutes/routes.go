@@ -18,6 +18,8 @@ type Logs interface {
 	Export(ctx context.Context, group string, r api.LogRange) (api.Recording, error)
 	// FullBackup reports whether all groups were saved in full since a time. With order, it asks for that first.
 	FullBackup(ctx context.Context, since time.Time, order bool) (api.FullBackup, error)
+	// PurgeBackup removes a group's past from the backups. It can be repeated.
+	PurgeBackup(ctx context.Context, group string) (api.BackupPurge, error)
 }
 
 // Restorer fills a new cluster from a backup.
@@ -60,6 +62,10 @@ func Routes(logs Logs, restorer Restorer) []router.Route {
 			{Verb: router.GET, Needs: router.MayAdminister, Params: since, Serve: fullBackup(logs, false)},
 			{Verb: router.POST, Needs: router.MayAdminister, Params: since, Body: router.MaxAdminBytes, Serve: fullBackup(logs, true)},
 		}},
+		{Name: "backup_of_group", Path: "/v1/cluster/backup/{name}", Methods: []router.Method{
+			// The audit log must have it in an open cluster too, like a change of rights.
+			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{router.Consent("drops")}, Traits: router.ChangesRights, Serve: purge(logs)},
+		}},
 		{Name: "log_ends", Path: "/v1/cluster/logs", Methods: []router.Method{{Verb: router.GET, Needs: router.MayAdminister, Serve: reply(logs.Ends)}}},
 		{Name: "log", Path: "/v1/cluster/logs/{name}", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{number("shard"), number("after"), number("to")}, Serve: readLog},
@@ -84,6 +90,17 @@ func fullBackup(logs Logs, order bool) router.Handler {
 		ctx, cancel := rq.Context()
 		defer cancel()
 		return rq.Reply(logs.FullBackup(ctx, since, order))
+	}
+}
+
+func purge(logs Logs) router.Handler {
+	return func(rq *router.Request) *api.Problem {
+		if api.Consent(rq.Text("drops")) != api.ConsentAllow {
+			return &api.Problem{Code: "drops_data", Detail: "it would remove all earlier backups of the groups with that name; to accept that, give drops=allow"}
+		}
+		ctx, cancel := rq.EarlyContext()
+		defer cancel()
+		return rq.Reply(logs.PurgeBackup(ctx, rq.Arg))
 	}
 }
 

@@ -17,7 +17,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 	if err == nil {
 		err = description.CheckMembers(map[string]any{
 			"LogEnds": api.LogEnds{}, "LogEnd": api.LogEnd{}, "ClusterBackup": api.ClusterBackup{}, "ClusterRestore": api.ClusterRestore{}, "RestoreStep": api.RestoreStep{},
-			"FullBackup": api.FullBackup{}, "ClusterFolder": api.ClusterFolder{}, "SavedLog": api.SavedLog{},
+			"BackupPurge": api.BackupPurge{}, "FullBackup": api.FullBackup{}, "ClusterFolder": api.ClusterFolder{}, "SavedLog": api.SavedLog{},
 		})
 	}
 	if err != nil {

@@ -129,7 +129,14 @@ func (bk *Manager) selectOwn(ctx context.Context, spec *api.RestoreSpec, group s
 		files = append(files, bk.backups.File(ctx, b.Name))
 		owners[b.Name] = b.Owner
 	}
-	s, err = Select(files, func(name string) backups.Owner { return owners[name] }, spec.AtRevision, spec.AtMillis)
+	ownerOf := func(name string) backups.Owner { return owners[name] }
+	files, damage, err := WithoutDamage(files, ownerOf, spec.AtRevision, spec.AtMillis)
+	if len(damage) > 0 {
+		bk.Self.Log.Warn("a fork goes around damaged backups: check the place's disks", "group", group, "error", errors.Join(damage...))
+	}
+	if err == nil {
+		s, err = Select(files, ownerOf, spec.AtRevision, spec.AtMillis)
+	}
 	if err != nil {
 		return nil, 0, &api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprint("the backup ", err)}
 	}

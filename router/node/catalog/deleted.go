@@ -52,3 +52,9 @@ func (c *Catalog) HasDeletedBefore(t time.Time) bool {
 	}
 	return false
 }
+
+// HadGroup reports whether a group with a name was ever deleted.
+func (c *Catalog) HadGroup(name string) bool {
+	_, had := c.reached[name]
+	return had
+}

@@ -21,6 +21,7 @@ type chain struct {
 	// These are rounds: the last that listed its group, the one in which its first state began, and the
 	// last that proved its history.
 	round, begun, watched uint64
+	cutIn                 uint64 // the first round whose point has it
 
 	down    string    // why the end of its log is unknown, if it is
 	failing time.Time // since when it is down or its states fail, or zero

@@ -38,7 +38,14 @@
 // that is cut off never writes or prunes in the other's. Two writers in one folder only repeat work, because each
 // point names its own files. A writer that finds a clone's point there leaves.
 //
+// # Deleting and purging
+//
+// A group is deleted only after a point has its last write (await.go). A purge (purge.go) first gives a living group a new
+// chain. Then it stores a mark (marks.go), by which readers take the group out of the earlier points, as if it had lost
+// its files. Only then do files go, so a crash leaves every point usable, and the next writer finishes the work. The last
+// backup of a deleted group expires in the same way. A fork or a restored group has its own files, which stay.
+//
 // # What it never does
 //
-// A Writer never needs to decrypt a file, because nodes lack the secret key. It removes no backup outside its folder.
+// A Writer never needs to decrypt a file, because nodes lack the secret key. Only a purge removes a backup outside its folder.
 package clusterbackup

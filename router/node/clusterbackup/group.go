@@ -35,6 +35,26 @@ func (p *Past) Open(ctx context.Context) (recording io.Reader, done func() error
 	return Produce(func(w io.Writer) error { return p.set.join(ctx, p.share, p.files, "", w) })
 }
 
+// Check passes the recording to use. If a file is damaged, it does so again with older ones that reach the same point.
+// Open then uses those too.
+func (p *Past) Check(ctx context.Context, use func(recording io.Reader) error) error {
+	return p.set.AroundDamage(func() (err error) {
+		if slices.ContainsFunc(p.files, p.set.isKnownAsDamaged) {
+			files, err := p.set.findFrom(ctx, p.share, p.files[0].to)
+			if err != nil {
+				return err
+			}
+			p.files = files
+		}
+		joined, done := p.Open(ctx)
+		err = use(joined)
+		return cmp.Or(done(), err)
+	})
+}
+
+// Damage is that of its Set.
+func (p *Past) Damage() []error { return p.set.Damage() }
+
 // FindPast returns the files in a folder that lead to a group's revision or time, or to its end if both
 // are zero. The group may have been deleted. The error is ErrNone if the folder has no points, or no such group.
 func FindPast(ctx context.Context, folder *backups.Store, group string, revision uint64, at time.Time) (*Past, error) {
@@ -124,7 +144,7 @@ func (p *Past) leadTo(ctx context.Context, revision uint64, at time.Time, newest
 		}
 		return err
 	})
-	if damage != nil && !isDamaged(damage) {
+	if damage != nil && !IsDamaged(damage) {
 		return damage
 	}
 	p.share.Index = min(p.share.Index, reached.Index)
@@ -160,6 +180,7 @@ func (p *Past) confirmBy(point *Point) {
 // stateBefore returns a group's last state that isn't after a revision or time, and the index of the next one.
 func (s *Set) stateBefore(ctx context.Context, group string, revision uint64, at time.Time) (base file, next uint64, err error) {
 	states := s.states(func(of log) bool { return of.group == group })
+	states = slices.DeleteFunc(states, s.isPurged)
 	if len(states) == 0 {
 		return base, 0, ErrNone
 	}
@@ -171,7 +192,7 @@ func (s *Set) stateBefore(ctx context.Context, group string, revision uint64, at
 			next = math.MaxUint64
 		}
 		b, err := s.beginOf(ctx, f)
-		if isDamaged(err) && i+1 < len(states) && states[i+1].Shard == f.Shard { // logs may lead past it
+		if IsDamaged(err) && i+1 < len(states) && states[i+1].Shard == f.Shard { // logs may lead past it
 			damage = err
 			continue
 		} else if err != nil {

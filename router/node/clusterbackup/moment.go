@@ -243,13 +243,13 @@ func (m *moment) endsAt(known time.Time, group string) {
 // between the moment and that state.
 func (m *moment) fromState(ctx context.Context, next Group) (*chain, error) {
 	files, err := m.set.find(ctx, next)
-	if errors.Is(err, errIncomplete) { // the earlier point may still be whole
+	if errors.Is(err, errIncomplete) || IsDamaged(err) { // the earlier point may still be whole
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
 	begin, err := m.set.beginOf(ctx, files[0])
-	if isDamaged(err) || err == nil && begin.From.TimeMillis > m.at.UnixMilli() {
+	if IsDamaged(err) || err == nil && begin.From.TimeMillis > m.at.UnixMilli() {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -269,7 +269,7 @@ func (s *Set) beginOf(ctx context.Context, f file) (recording.Begin, error) {
 	defer in.Close()
 	rd, err := recording.NewReader(in)
 	if err != nil {
-		return recording.Begin{}, fmt.Errorf("%s: %w", f.storedIn(), err)
+		return recording.Begin{}, s.blame(ctx, f, err)
 	}
 	return rd.Begin(), nil
 }
@@ -286,7 +286,7 @@ func (m *moment) readLog(ctx context.Context, c *chain, next Group) (reach time.
 	goal.Index = min(goal.Index, end.to)
 	seen := &timedScan{scan: newScan(), group: c.group, until: m.at.UnixMilli(), last: c.scanned, end: goal.Index, saved: Position{Index: c.scanned}}
 	err = m.set.readEach(ctx, goal, start, logs, seen.addFile)
-	if err != nil && !isDamaged(err) && !errors.Is(err, errSkips) {
+	if err != nil && !IsDamaged(err) && !errors.Is(err, errSkips) {
 		return reach, err
 	}
 	// A restore reads whole files, so nothing counts of one that is damaged.

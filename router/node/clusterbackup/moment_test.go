@@ -224,7 +224,7 @@ func TestAGroupRestoresUpToADamagedLog(t *testing.T) {
 		t.Errorf("it ends with %+v", got.To)
 	}
 	for revision, damaged := range map[uint64]bool{want: false, want + 1: true} {
-		if _, err := FindPast(t.Context(), w.store, "bank", revision, time.Time{}); isDamaged(err) != damaged {
+		if _, err := FindPast(t.Context(), w.store, "bank", revision, time.Time{}); IsDamaged(err) != damaged {
 			t.Errorf("revision %d: %v", revision, err)
 		}
 	}

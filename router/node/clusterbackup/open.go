@@ -38,6 +38,7 @@ func open(ctx context.Context, cfg Config, anew string) (*Writer, error) {
 	w := &Writer{
 		cfg: cfg, patience: savePatience, firstFolder: ends.Backup, cluster: m[1], states: make(chan struct{}, maxStates),
 		chains: map[string]*chain{}, mergers: map[string]*merger{}, ownPoints: map[uint64]bool{},
+		repacking: make(chan struct{}, 1), urged: make(chan struct{}, 1),
 	}
 	w.setTime(ends.Time)
 	w.looking.began = ends.Time

@@ -55,17 +55,11 @@ func (s *Set) readEach(ctx context.Context, g Group, last file, files []file, us
 			if files, err = s.followMerge(ctx, g, last); err != nil {
 				return err
 			}
-		case isDamaged(err):
-			return s.advise(fmt.Errorf("%s: %w", f.storedIn(), err), f.Time)
 		default:
-			return fmt.Errorf("%s: %w", f.storedIn(), err)
+			return s.blame(ctx, f, err)
 		}
 	}
 	return nil
-}
-
-func isDamaged(err error) bool {
-	return errors.Is(err, recording.ErrDamaged) || errors.Is(err, backups.ErrDamaged)
 }
 
 func (s *Set) followMerge(ctx context.Context, g Group, last file) ([]file, error) {

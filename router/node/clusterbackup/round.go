@@ -76,7 +76,7 @@ func (w *Writer) take(ctx context.Context, enough func(*cut, []api.LogEnd) bool)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.worked = time.Now()
+	w.worked, w.pointRound = time.Now(), w.round
 	if losses == w.losses && w.leaves == "" {
 		w.reached, w.full = p.Reached(), full
 	}
@@ -155,6 +155,9 @@ func (w *Writer) advance(x *cut, began time.Time) *Point {
 		p.Gaps = append(p.Gaps, Gap{Group: name, Absent: c.absent, Reason: w.whyMissing(c)})
 	}
 	for _, c := range w.chains {
+		if c.cut == 0 {
+			c.cutIn = w.round
+		}
 		c.moveTo(x.reach(c), x.takes[c])
 		x.takes[c] = 0
 	}

@@ -33,6 +33,10 @@ type Set struct {
 	packs  []backups.Backup
 	// packErrors has an element for each pack that was read. It is nil if the pack is sound.
 	packErrors map[string]error
+	// floors has the index from which each purged log stays, by shard.
+	floors map[uint64]uint64
+	// damaged has the files that readers go around.
+	damaged []damagedFile
 	// inventories has that of each share whose point was read.
 	inventories map[shareKey]inventory
 	newest      inventory // of the newest point, once that was read
@@ -81,6 +85,7 @@ func (s *Set) listFiles(ctx context.Context) error {
 	for _, b := range all {
 		s.sizes[b.Name] = b.Bytes
 	}
+	s.readMarks()
 	if s.files == nil {
 		s.files, s.packErrors = map[log][]file{}, map[string]error{}
 	}
@@ -125,7 +130,7 @@ func anyFile(string) bool { return true }
 
 // filesOf returns a log's recordings in the wanted files, sorted by their beginning and then by their age.
 func (s *Set) filesOf(of log, wanted func(name string) bool) []file {
-	files := slices.DeleteFunc(slices.Clone(s.files[of]), func(f file) bool { return !wanted(f.storedIn()) })
+	files := slices.DeleteFunc(slices.Clone(s.files[of]), func(f file) bool { return !wanted(f.storedIn()) || s.isKnownAsDamaged(f) })
 	slices.SortFunc(files, func(a, b file) int { return cmp.Or(cmp.Compare(a.from, b.from), a.Time.Compare(b.Time)) })
 	return files
 }
@@ -214,6 +219,7 @@ func (s *Set) readPoint(ctx context.Context, f pointFile) (*Point, StoredFile, e
 	if err != nil {
 		return nil, StoredFile{}, s.advise(fmt.Errorf("%s: %w", f.name(), err), f.time)
 	}
+	s.leaveOutPurged(p)
 	return p, storedFile(f.name(), text), nil
 }
 
@@ -262,18 +268,23 @@ func (s *Set) search(ctx context.Context, g Group, enough func([]file) bool) (fo
 }
 
 // find returns the files that lead to a share: the last state before it, and logs.
-func (s *Set) find(ctx context.Context, g Group) ([]file, error) {
+func (s *Set) find(ctx context.Context, g Group) ([]file, error) { return s.findFrom(ctx, g, g.Index) }
+
+// findFrom is like find, with a state that is no later than an index.
+func (s *Set) findFrom(ctx context.Context, g Group, latest uint64) ([]file, error) {
 	var base, end file
 	var logs []file
 	var based bool
 	found, err := s.search(ctx, g, func(files []file) bool {
-		base, based = stateUpTo(files, g.Index)
+		base, based = stateUpTo(files, latest)
 		logs, end = logsAfter(files, base, g.Index)
 		return based && end.to >= g.Index
 	})
 	switch {
 	case err != nil:
 		return nil, err
+	case !found && s.damageIn(g) != nil:
+		return nil, s.damageIn(g)
 	case !based:
 		return nil, fmt.Errorf("the backup of %s %w: it lacks a file with the group's state; put that back from a copy, or use another backup", g.Name, errIncomplete)
 	case !found:

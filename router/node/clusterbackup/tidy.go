@@ -65,20 +65,29 @@ func (w *Writer) tidy(ctx context.Context, set *Set) error {
 	}
 	err = w.remove(ctx, append(points, files...))
 	if repack {
-		err = cmp.Or(err, w.repack(ctx, set, r))
+		select {
+		case w.repacking <- struct{}{}:
+			err = cmp.Or(err, w.repack(ctx, set, r))
+			w.endRepacking()
+		default: // a purge may be waiting for this goroutine's next round
+		}
 	}
 	return cmp.Or(err, w.store.SweepAbandoned(ctx, r.now))
 }
 
 // remove goes on past files that are locked.
 func (w *Writer) remove(ctx context.Context, names []string) error {
+	return w.removeIn(ctx, w.store, names)
+}
+
+func (w *Writer) removeIn(ctx context.Context, folder *backups.Store, names []string) error {
 	refusals := make([]error, len(names))
 	removing, ctx := errgroup.WithContext(ctx)
 	removing.SetLimit(maxLogs)
 	for i := 0; i < len(names) && ctx.Err() == nil; i++ {
 		w.removed.Add(1)
 		removing.Go(func() error {
-			err := w.store.Remove(ctx, names[i])
+			err := folder.Remove(ctx, names[i])
 			if backups.IsRefused(err) {
 				refusals[i], err = err, nil
 			}
@@ -234,7 +243,7 @@ func (w *Writer) repack(ctx context.Context, set *Set, r *retention) (failed err
 			if len(rest) > 0 && len(rest) == len(members[i]) {
 				continue
 			}
-			if err := w.packAgain(ctx, pack, rest); err != nil {
+			if _, err := packAgain(ctx, w.store, pack, rest); err != nil {
 				return err
 			}
 			replaced = append(replaced, pack.Name)
@@ -251,19 +260,20 @@ func (w *Writer) repack(ctx context.Context, set *Set, r *retention) (failed err
 	return failed
 }
 
-func (w *Writer) packAgain(ctx context.Context, pack backups.Backup, members []backups.Member) error {
+// packAgain stores some members of a pack in a new one. Without members it returns nil.
+func packAgain(ctx context.Context, folder *backups.Store, pack backups.Backup, members []backups.Member) (*StoredFile, error) {
 	if len(members) == 0 {
-		return nil
+		return nil, nil
 	}
-	members, err := w.store.Load(ctx, members)
+	members, err := folder.Load(ctx, members)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	content, err := backups.Pack(members)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// The name follows from the content, so that a removal that keeps failing causes no further copies.
-	_, err = w.put(ctx, backups.PackName(pack.Time, content), content)
-	return err
+	name := backups.PackName(pack.Time, content)
+	return new(storedFile(name, content)), folder.Put(ctx, name, content, false)
 }

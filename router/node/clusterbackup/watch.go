@@ -83,6 +83,9 @@ func (w *Writer) look(ctx context.Context) error {
 		}
 		return nil
 	})
+	if w.cfg.DeletedAt != nil { // the command takes no rounds meanwhile
+		w.begin(&w.expiring, 0, func(ctx context.Context) error { return w.expireDeleted(ctx, set) })
+	}
 	pause := tidyEvery
 	if w.untidy {
 		pause = 0
@@ -97,6 +100,11 @@ func (w *Writer) look(ctx context.Context) error {
 func (w *Writer) catalogState() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	return w.catalogBase()
+}
+
+// catalogBase is catalogState while w.mu is held.
+func (w *Writer) catalogBase() string {
 	if c := w.chains[catalog.SystemGroup]; c != nil {
 		if base, ok := c.base(); ok {
 			return base.file.Name

@@ -97,6 +97,9 @@ type Writer struct {
 	work   sync.WaitGroup
 	states chan struct{} // one element for each state that is being saved
 
+	repacking chan struct{} // has an element while old packs are rewritten
+	urged     chan struct{} // gets an element when a point is wanted
+
 	patience time.Duration // savePatience, except in tests
 	// Only looks use these.
 	folderFiles, skippedLooks int
@@ -112,6 +115,8 @@ type Writer struct {
 	saveBegan  time.Time // zero unless Save runs
 	continuous bool      // Round was called
 	renewal    time.Time // older states are replaced
+	// pointRound is the last round that has stored or confirmed a point. Somebody waits for that of wantedRound.
+	pointRound, wantedRound uint64
 
 	last       *Point    // in the store, or nil
 	lastFiles  inventory // that it names, if this writer has stored it
@@ -131,7 +136,7 @@ type Writer struct {
 	note                   Note
 	losses                 int // counts the times that files were found to be lost
 
-	looking, proving, checking, tidying, removing, advising chore
+	looking, proving, checking, tidying, removing, advising, expiring chore
 
 	checkPause time.Duration // after a check that failed
 	untidy     bool          // a state was added
@@ -165,6 +170,8 @@ type Health struct {
 	Trouble error
 	// Point is the newest, or nil. Don't change it.
 	Point *Point
+	// Witness is FOLDER/NAME of a file that stays for long, or empty. Whoever shares the place sees it.
+	Witness string
 	// Steps grows with each round and each removed file, and so shows that the writer doesn't hang.
 	Steps int64
 }
@@ -175,12 +182,15 @@ func (w *Writer) Health() Health {
 	defer w.mu.Unlock()
 	h := Health{
 		Reached: w.reached, Checked: w.checked, Point: w.last, Steps: int64(w.round) + w.removed.Load(),
-		Wanted:  w.reached.IsZero() || w.full.Before(w.renewal),
+		Wanted:  w.reached.IsZero() || w.full.Before(w.renewal) || w.pointRound < w.wantedRound,
 		Saving:  w.anyChain(func(c *chain) bool { return c.saving && c.failure == nil }),
-		Trouble: cmp.Or(w.checking.err, w.tidying.err, w.removing.err, w.advising.err),
+		Trouble: cmp.Or(w.checking.err, w.tidying.err, w.removing.err, w.expiring.err, w.advising.err),
 	}
 	if !w.reached.IsZero() {
 		h.Full = w.full
+	}
+	if state := w.catalogBase(); state != "" {
+		h.Witness = w.folder + "/" + state
 	}
 	if w.clock().Sub(w.note.Time) < noteAge || w.reached.IsZero() {
 		h.Note = cmp.Or(w.leaves, w.note.Text)

@@ -49,7 +49,7 @@ func TestAPlanSaysWhatTheBackupHas(t *testing.T) {
 		{"unreadable", left, []api.ClusterFolder{{Error: "denied"}}, "can't be read"},
 		{"the newer one is unreadable", left, append([]api.ClusterFolder{{Cluster: "ours", Error: "denied"}}, folder("ours", 7, 3)...), "can't be read"},
 		{"the same without a copy", recoverAnswer{}, append([]api.ClusterFolder{{Cluster: "ours", Error: "denied"}}, folder("ours", 7, 3)...), "can't be read"},
-		{"no copy", recoverAnswer{}, folder("ours", 7, 15), "lockstep group delete bank && lockstep restore"},
+		{"no copy", recoverAnswer{}, folder("ours", 7, 15), "lockstep group delete bank --drops=allow && lockstep restore"},
 		{"nothing at all", recoverAnswer{}, nil, "no node that answers has a backup"},
 	} {
 		p, err := recoveryWithBackups(cat, g, map[txlog.NodeID]recoverAnswer{1: c.answer}, api.BackupList{Cluster: "ours", Clusters: c.folders})

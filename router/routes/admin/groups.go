@@ -24,8 +24,8 @@ type Groups interface {
 	CatchUp(ctx context.Context) error
 	// CreateGroup creates a group. created is false if an identical group exists.
 	CreateGroup(ctx context.Context, spec api.GroupSpec) (status api.GroupStatus, created bool, err error)
-	// DeleteGroup deletes a group and wipes all its replicas.
-	DeleteGroup(ctx context.Context, group string, wait bool) (api.Removal, error)
+	// DeleteGroup deletes a group and wipes all its replicas. drops says whether the backup may lack its last writes.
+	DeleteGroup(ctx context.Context, group string, wait bool, drops api.Consent) (api.Removal, error)
 	// HandOver makes a node's replica the primary and waits until it is. Requests wait during the
 	// handover; none is refused or lost.
 	HandOver(ctx context.Context, group, node string) (api.Handover, error)
@@ -55,7 +55,7 @@ func groupRoutes(groups Groups, settings Settings) []router.Route {
 		}},
 		{Name: "group", Path: "/v1/groups/{group}", Where: router.KnownGroup, Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
-			{Verb: router.DELETE, Needs: router.MayAdminister, Params: waitParam, Serve: timed(h.delete)},
+			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{router.Flag("wait"), router.Consent("drops")}, Serve: timed(h.delete)},
 		}},
 		{Name: "primary", Path: "/v1/groups/{group}/primary", Where: router.KnownGroup, Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.handOver)},
@@ -159,7 +159,11 @@ func (h groupHandlers) release(ctx context.Context, rq *router.Request) *api.Pro
 
 func (h groupHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
 	return answerChange(rq, "/v1/groups/"+url.PathEscape(rq.Group), func(wait bool) (any, error) {
-		return h.groups.DeleteGroup(ctx, rq.Group, wait)
+		removal, err := h.groups.DeleteGroup(ctx, rq.Group, wait, api.Consent(rq.Text("drops")))
+		if removal.Lost != "" {
+			rq.About = "without its last backup"
+		}
+		return removal, err
 	})
 }
 

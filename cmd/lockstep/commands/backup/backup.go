@@ -20,7 +20,8 @@ import (
 )
 
 func backupCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("backup", "List and verify backups, and create an encryption key", backupList(a), backupCut(a), backupVerify(a), backupKey(a))
+	return a.ParentCommand("backup", "List, verify and purge backups, and create an encryption key",
+		backupList(a), backupCut(a), backupVerify(a), backupPurge(a), backupKey(a))
 }
 
 func backupKey(a *cli.App) *cobra.Command {

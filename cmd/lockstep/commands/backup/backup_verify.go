@@ -47,7 +47,8 @@ func backupVerify(a *cli.App) *cobra.Command {
 		Long: `Check backups on this machine, without a node: one file, the files of groups, or the
 folder with the backup of a whole cluster. The command checks every checksum, and that no
 file is missing. Then it executes the backup as a restore would, and compares every
-digest. --quick leaves out that last step.
+digest. --quick leaves out that last step. A damaged file fails the check, even if a
+restore can go around it.
 
 Of several folders in a place, it takes the newest, unless they overlap in time.
 
@@ -145,7 +146,7 @@ func (f *verifyFlags) verifyCluster(ctx context.Context, a *cli.App, name string
 		plan.note("The backups of single groups beside it were not checked. For those, name '%s/*.lockstep'.", strings.TrimSuffix(place.Place(), "/"))
 	}
 	plan.noteEarlier(at)
-	failure := f.checkAge("the backup", p.Reached())
+	failure := cmp.Or(f.checkAge("the backup", p.Reached()), damageFailure(set.Damage()))
 	if len(plan.lacks) > 0 {
 		failure = fmt.Errorf("the backup is incomplete: it lacks %s, and only the rest can be restored; see lockstep status, or try another time with --at",
 			strings.Join(plan.lacks, ", "))
@@ -171,13 +172,11 @@ func (f *verifyFlags) checkAge(what string, reached time.Time) error {
 // there is one, or else from the files. It returns the time that the points give.
 func (f *verifyFlags) verifyNewest(ctx context.Context, notes io.Writer, folder, group string, files []*backups.File) (reached time.Time, err error) {
 	if folder == "" {
-		lead, err := filesToRestore(notes, files, "")
-		if err != nil {
-			return reached, err
-		}
-		joined, done := join(lead)
-		err = f.execute(ctx, joined)
-		return reached, cmp.Or(done(), err)
+		return reached, withFilesToRestore(notes, files, "", func(lead []*backups.File) error {
+			joined, done := join(lead)
+			err := f.execute(ctx, joined)
+			return cmp.Or(done(), err)
+		})
 	}
 	past, err := f.from.pastIn(ctx, folder, group, "")
 	if errors.Is(err, clusterbackup.ErrNone) {
@@ -185,9 +184,7 @@ func (f *verifyFlags) verifyNewest(ctx context.Context, notes io.Writer, folder,
 	} else if err != nil {
 		return reached, err
 	}
-	joined, done := past.Open(ctx)
-	err = f.execute(ctx, joined)
-	return past.Time(), cmp.Or(done(), err)
+	return past.Time(), past.Check(ctx, func(joined io.Reader) error { return f.execute(ctx, joined) })
 }
 
 func (f *verifyFlags) verdict() string {
@@ -201,13 +198,18 @@ func (f *verifyFlags) verdict() string {
 func (f *verifyFlags) verifyGroups(ctx context.Context, a *cli.App, files []*backups.File, folder string, enough bool) error {
 	sets := map[[2]string][]*backups.File{} // by group and cluster
 	newest := map[[2]string]int64{}
+	var damage []error
 	for _, file := range files {
 		s, err := checkRecording(a, file)
 		if folder != "" && backups.IsMissing(err) { // a node has merged it meanwhile
 			continue
 		}
 		named := file.Named()
-		if backups.NeedsKey(err) && named.Group != "" && !enough { // filesToRestore fails unless a newer backup replaces it
+		isDamaged := clusterbackup.IsDamaged(err)
+		if (isDamaged || backups.NeedsKey(err)) && named.Group != "" && !enough { // verifyNewest fails unless others replace it
+			if isDamaged {
+				damage = append(damage, err)
+			}
 			key := [2]string{named.Group, named.Cluster}
 			sets[key] = append(sets[key], file)
 			continue
@@ -238,7 +240,7 @@ func (f *verifyFlags) verifyGroups(ctx context.Context, a *cli.App, files []*bac
 		}
 		fmt.Fprintf(a.Err, "The newest backup of %s is %s.\n", group, f.verdict())
 	}
-	return nil
+	return damageFailure(damage)
 }
 
 // execute does with a recording what a node does when it restores it. With quick, it only reads it.

@@ -26,7 +26,16 @@ func readCatalog(ctx context.Context, set *clusterbackup.Set, p *clusterbackup.P
 		return nil, fmt.Errorf("make a temporary folder: %w", err)
 	}
 	defer system.RemoveAll(dir)
-	return set.Contents(ctx, p, env, filepath.Join(dir, catalog.SystemGroup))
+	var c *clusterbackup.Contents
+	err = set.AroundDamage(func() (err error) {
+		state := filepath.Join(dir, catalog.SystemGroup)
+		if err := system.RemoveAll(state); err != nil { // of an earlier try
+			return err
+		}
+		c, err = set.Contents(ctx, p, env, state)
+		return err
+	})
+	return c, err
 }
 
 // catalogReader reads the catalogs of one folder. Most points share theirs, so it executes each only once.

@@ -16,12 +16,13 @@ import (
 
 // clusterPlan is a point of a cluster's backup, and what a restore makes of it.
 type clusterPlan struct {
-	set      *clusterbackup.Set
-	point    *clusterbackup.Point
-	contents *clusterbackup.Contents
-	earlier  []clusterbackup.Folder // of this cluster, which end before the point
-	lacks    []string               // the groups that it should have, and doesn't
-	siblings []string               // the cluster's other folders that reach beyond the point
+	set         *clusterbackup.Set
+	point       *clusterbackup.Point
+	contents    *clusterbackup.Contents
+	earlier     []clusterbackup.Folder // of this cluster, which end before the point
+	lacks       []string               // the groups that it should have, and doesn't
+	siblings    []string               // the cluster's other folders that reach beyond the point
+	knownDamage int                    // counts the damaged files that the user was told of
 
 	Place          string      `json:"place"`
 	Point          time.Time   `json:"point"`
@@ -127,15 +128,21 @@ func (plan *clusterPlan) each(ctx context.Context, a *cli.App, doing string, gro
 		stop := progress(a, func() string {
 			return fmt.Sprintf("%s %s (%d of %d): %d%% of %s", doing, g.Name, i+1, len(groups), min(100*plan.set.Read.Load()/max(g.Bytes, 1), 100), sizeText(uint64(g.Bytes)))
 		})
-		recording, done := clusterbackup.Produce(func(w io.Writer) error { return plan.set.Record(ctx, g.Group, row.Recorded(), w) })
-		err := use(g, recording)
-		failed := done()
+		var err error
+		failed := plan.set.AroundDamage(func() error {
+			recording, done := clusterbackup.Produce(func(w io.Writer) error { return plan.set.Record(ctx, g.Group, row.Recorded(), w) })
+			err = use(g, recording)
+			return done()
+		})
 		if stop(); failed != nil {
 			return failed // it names the file
 		} else if err != nil {
 			return fmt.Errorf("group %s: %w", g.Name, err)
 		}
 	}
+	damage := plan.set.Damage()
+	noteDamage(a.Err, damage[plan.knownDamage:])
+	plan.knownDamage = len(damage)
 	return nil
 }
 

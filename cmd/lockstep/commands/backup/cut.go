@@ -307,10 +307,15 @@ func (p *cutPoint) filesAmong(notes io.Writer, all []*backups.File) ([]*backups.
 	if len(own) == 0 {
 		return nil, fmt.Errorf("its backups are missing: add '%s-*-c%s-s%d.*'", p.Group, p.Cluster, p.Shard)
 	}
-	files, err := filesToRestore(notes, own, strconv.FormatUint(p.Revision, 10))
-	if err != nil {
-		return nil, err
-	}
+	var files []*backups.File
+	err := withFilesToRestore(notes, own, strconv.FormatUint(p.Revision, 10), func(lead []*backups.File) error {
+		files = lead
+		return p.checkReach(lead)
+	})
+	return files, err
+}
+
+func (p *cutPoint) checkReach(files []*backups.File) error {
 	joined, done := join(files)
 	s, err := recording.Summarize(joined)
 	_ = done() // Summarize has got its error
@@ -320,5 +325,5 @@ func (p *cutPoint) filesAmong(notes io.Writer, all []*backups.File) ([]*backups.
 	if err == nil && (s.From.Revision > p.Revision || s.To.Revision < p.Revision) {
 		err = fmt.Errorf("the files have revisions %d to %d, but the cut is at %d: add the other backups and logs", s.From.Revision, s.To.Revision, p.Revision)
 	}
-	return files, err
+	return err
 }

@@ -134,11 +134,13 @@ func checkOneHistory(files []*backups.File) error {
 }
 
 // checkPast is like checkRecording.
-func checkPast(ctx context.Context, a *cli.App, past *clusterbackup.Past) (recording.Summary, error) {
+func checkPast(ctx context.Context, a *cli.App, past *clusterbackup.Past) (s recording.Summary, err error) {
 	defer a.Waiting("checking the files")()
-	joined, done := past.Open(ctx)
-	s, err := recording.Summarize(joined)
-	return s, cmp.Or(done(), err)
+	err = past.Check(ctx, func(joined io.Reader) (err error) {
+		s, err = recording.Summarize(joined)
+		return err
+	})
+	return s, err
 }
 
 func restorePast(a *cli.App, cmd *cobra.Command, f *restoreFlags, past *clusterbackup.Past, group string) error {
@@ -146,6 +148,7 @@ func restorePast(a *cli.App, cmd *cobra.Command, f *restoreFlags, past *clusterb
 	if err != nil {
 		return err
 	}
+	noteDamage(a.Err, past.Damage())
 	if past.EndsJustBefore {
 		fmt.Fprintf(a.Err, "The backup ends at %s, shortly before --at. Any changes after that time are missing.\n", timeText(past.Time().UnixMilli()))
 		f.At = ""

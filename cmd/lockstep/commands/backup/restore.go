@@ -146,14 +146,12 @@ func restoreGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, names []strin
 		return err
 	}
 	noteSkipped(cmd, skipped)
-	lead, err := filesToRestore(cmd.ErrOrStderr(), files, f.At)
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(files, func(other *backups.File) bool { return eraOf(other) > eraOf(lead[0]) }) {
-		fmt.Fprintln(cmd.ErrOrStderr(), oldSiteWarning)
-	}
-	return restoreFiles(a, cmd, f, lead, group)
+	return withFilesToRestore(cmd.ErrOrStderr(), files, f.At, func(lead []*backups.File) error {
+		if slices.ContainsFunc(files, func(other *backups.File) bool { return eraOf(other) > eraOf(lead[0]) }) {
+			fmt.Fprintln(cmd.ErrOrStderr(), oldSiteWarning)
+		}
+		return restoreFiles(a, cmd, f, lead, group)
+	})
 }
 
 func noteSkipped(cmd *cobra.Command, groups []string) {
@@ -197,16 +195,21 @@ func restoreProgress(group string, n *atomic.Uint64, size uint64) func() string 
 	}
 }
 
+// pointAt reads --at. The node refuses what is neither a revision nor a time.
+func pointAt(at string) (revision uint64, millis int64) {
+	revision, _ = strconv.ParseUint(at, 10, 64)
+	if t, err := time.Parse(time.RFC3339, at); err == nil {
+		millis = t.UnixMilli()
+	}
+	return revision, millis
+}
+
 // filesToRestore selects the files needed to reach a revision or time, and says what it leaves out.
 func filesToRestore(notes io.Writer, all []*backups.File, at string) (files []*backups.File, err error) {
 	if err := checkOneHistory(all); err != nil {
 		return nil, err
 	}
-	revision, _ := strconv.ParseUint(at, 10, 64)
-	millis := int64(0)
-	if t, err := time.Parse(time.RFC3339, at); err == nil {
-		millis = t.UnixMilli()
-	}
+	revision, millis := pointAt(at)
 	s, err := groupbackup.Select(all, backups.OwnerOf, revision, millis)
 	if err != nil {
 		return nil, err

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -96,12 +98,16 @@ func groupGet(a *cli.App) *cobra.Command {
 }
 
 func groupDelete(a *cli.App) *cobra.Command {
-	return a.OperationCommand(&cobra.Command{
+	var allowsDrops, refusesDrops bool
+	c := a.OperationCommand(&cobra.Command{
 		Use:   "delete GROUP --yes",
 		Short: "Delete a group with all its data",
 		Long: `Delete a group and permanently wipe all its copies. Nodes that are down wipe theirs when
-they return. The group's tasks are deleted, and its backups are kept. The name can be
-reused.
+they return. The group's tasks are deleted. The name can be reused.
+
+The group's last writes reach the backup first, and further ones wait meanwhile. If they
+can't, the command says what would be lost, and needs --drops=allow. The backups stay until
+backup.max_age has passed, if that is set, or until lockstep backup purge.
 
 On a terminal it asks for the group's name; in a script give --yes.`,
 		Args: cobra.ExactArgs(1),
@@ -113,10 +119,29 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 			},
 		},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			if allowsDrops {
+				return cl.DeleteGroupWithoutBackup(ctx, args[0], wait)
+			}
 			return cl.DeleteGroup(ctx, args[0], wait)
 		},
 		Gone: []string{"unknown_group"},
 	})
+	c.Flags().Var(cli.ConsentFlag{Allow: &allowsDrops, Refuse: &refusesDrops}, "drops", "what to do if the backup can't get the group's last writes")
+	run := c.RunE
+	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		p, isProblem := errors.AsType[*client.Problem](err)
+		if !isProblem || p.Code != "drops_data" || refusesDrops || !a.HasPerson() {
+			return err
+		}
+		loss := &cli.Destruction{Does: "deletes writes that are in no backup", Parts: []string{cli.Plain(p.Detail)}, Name: args[0]}
+		if err := cmp.Or(a.Confirm(loss), cmd.Flags().Set("yes", "true")); err != nil {
+			return err
+		}
+		allowsDrops = true
+		return run(cmd, args)
+	})
+	return c
 }
 
 // oneGroup shows a group and its replicas.

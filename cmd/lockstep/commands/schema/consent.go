@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,37 +11,13 @@ import (
 	"lockstep/router/client"
 )
 
-// consentFlag is --drops or --breaks. Without it, a terminal asks, and a script is refused.
-type consentFlag struct{ allow, refuse *bool }
-
-func (f consentFlag) Type() string { return "allow|refuse" }
-
-func (f consentFlag) String() string {
-	switch {
-	case f.allow != nil && *f.allow:
-		return string(api.ConsentAllow)
-	case f.refuse != nil && *f.refuse:
-		return string(api.ConsentRefuse)
-	}
-	return ""
-}
-
-func (f consentFlag) Set(text string) error {
-	*f.allow = api.Consent(text) == api.ConsentAllow
-	*f.refuse = api.Consent(text) == api.ConsentRefuse
-	if !*f.allow && !*f.refuse {
-		return errors.New("write allow or refuse")
-	}
-	return nil
-}
-
 func breaksFlag(c *cobra.Command, o *client.SchemaOptions) {
-	c.Flags().Var(consentFlag{&o.AllowBreaks, &o.RefuseBreaks}, "breaks",
+	c.Flags().Var(cli.ConsentFlag{Allow: &o.AllowBreaks, Refuse: &o.RefuseBreaks}, "breaks",
 		"what to do if the change breaks callers, roles, delayed calls, consumers or readers of the feed")
 }
 
 func consentFlags(c *cobra.Command, o *client.SchemaOptions) {
-	c.Flags().Var(consentFlag{&o.AllowDrops, &o.RefuseDrops}, "drops", "what to do if the change drops, deletes or converts data")
+	c.Flags().Var(cli.ConsentFlag{Allow: &o.AllowDrops, Refuse: &o.RefuseDrops}, "drops", "what to do if the change drops, deletes or converts data")
 	breaksFlag(c, o)
 }
 

@@ -6,8 +6,11 @@
 //
 // Nodes may briefly disagree on who that is. That only repeats work.
 //
+// A group's deletion waits behind a barrier until the writer has its last write (deletion.go). The writer also purges
+// a group's past (purge.go). The other nodes check that they see its files in their own place (places.go).
+//
 // # What it never does
 //
-// It writes nothing to the catalog or to a group, so an idle cluster stays idle. It writes no backup
+// By itself it writes nothing to the catalog or to a group, so an idle cluster stays idle. It writes no backup
 // while a restored cluster is paused.
 package shipping

@@ -31,6 +31,9 @@ type report struct {
 	Check      time.Duration `json:"check,omitempty"`
 	Recipients string        `json:"recipients,omitempty"`
 
+	// Apart is its place, if it doesn't find the writer's backup there.
+	Apart string `json:"apart,omitempty"`
+
 	Stopping bool `json:"stopping,omitempty"`
 	// GivesWay means that it has failed for long, in this turn or in a recent one.
 	GivesWay bool `json:"gives_way,omitempty"`
@@ -42,6 +45,7 @@ type report struct {
 	Error   string    `json:"error,omitempty"`
 	// These are as in clusterbackup.Health.
 	Folder  string       `json:"folder,omitempty"`
+	Witness string       `json:"witness,omitempty"`
 	Checked time.Time    `json:"checked,omitzero"`
 	Full    time.Time    `json:"full,omitzero"`
 	Note    string       `json:"note,omitempty"`
@@ -86,6 +90,9 @@ func (s *Service) report() (r report) {
 	s.note(func(now *report) { r = *now })
 	r.When, r.Interval, r.Check = s.when(), s.interval(), s.checkEvery()
 	r.Recipients, r.Stopping = s.recipients(), s.Self.Draining.Load()
+	if s.apart.Load() {
+		r.Apart = s.place.Place()
+	}
 	failsForLong := !r.failing.IsZero() && time.Since(r.failing) > s.ticks(turnPatience)
 	advances := r.saving && r.Error != errStalled.Error()
 	r.GivesWay = failsForLong && !advances && (r.ended.IsZero() || time.Since(r.ended) < s.ticks(turnRest))

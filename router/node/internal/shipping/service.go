@@ -50,6 +50,7 @@ type Deps struct {
 	Exporter Exporter
 	Restorer clusterroutes.Restorer
 	Policies Policies
+	Across   Across
 }
 
 // Policies is implemented by placer.Placer.
@@ -60,6 +61,7 @@ type Policies interface {
 // Monitor is implemented by monitor.Monitor.
 type Monitor interface {
 	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
+	LastReports() map[txlog.NodeID]monitor.LastReport
 	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
 }
 
@@ -86,32 +88,56 @@ type Service struct {
 	started time.Time // when it was first called
 	former  report    // the last one of a node whose turn it was
 
-	full  fullOrder
-	saved atomic.Pointer[savedLogs] // nil while all groups have a majority
+	full   fullOrder
+	purges purges
+	apart  atomic.Bool               // this node doesn't find the writer's backup in its place
+	saved  atomic.Pointer[savedLogs] // nil while all groups have a majority
 
 	mu    sync.Mutex
 	state report
 }
 
-// Subject returns the service's row. place is nil if the node has none.
-func Subject(d Deps, place *backups.Store) subject.Subject {
-	s := &Service{Deps: d, place: place}
+// New returns the node's Service. place is nil if the node has none.
+func New(d Deps, place *backups.Store) *Service {
+	return &Service{Deps: d, place: place, purges: purges{byGroup: map[string]*purge{}}}
+}
+
+func (s *Service) questions() subject.Questions {
+	return subject.Questions{
+		opLogEnd:      func(ctx context.Context, q remote.Question) (any, error) { return s.localEnd(ctx, q) },
+		opFullBackup:  s.answerFull,
+		opAwaitSaved:  s.answerAwaitSaved,
+		opPurge:       s.answerPurge,
+		opPurgeSingle: func(ctx context.Context, q remote.Question) (any, error) { return s.purgeSingle(ctx, q.Document) },
+	}
+}
+
+// ExpirySteps remove the backups that deleted groups have made by themselves. They need no backup of the cluster.
+func (s *Service) ExpirySteps() subject.Steps {
+	if s.place == nil || s.Self.Config.BackupMaxAge == 0 {
+		return subject.Steps{}
+	}
+	return subject.Steps{OnNode: s.expireSingle}
+}
+
+// Subject returns the service's row.
+func (s *Service) Subject() subject.Subject {
 	row := subject.Subject{
 		Name: name, Since: engine.FormatUpkeep,
-		Routes: clusterroutes.Routes(s, d.Restorer),
-		Questions: subject.Questions{
-			opLogEnd:     func(ctx context.Context, q remote.Question) (any, error) { return s.localEnd(ctx, q) },
-			opFullBackup: s.answerFull,
-		},
+		Routes:     clusterroutes.Routes(s, s.Restorer),
+		Questions:  s.questions(),
 		Collectors: []prometheus.Collector{newCollector(s)},
 		Troubles: func(c subject.Cluster) []api.Trouble {
-			return slices.Concat(s.troubles(c), s.lossTroubles(c), s.choiceTroubles(c))
+			return slices.Concat(s.troubles(c), s.lossTroubles(c), s.choiceTroubles(c), placeTroubles(c))
 		},
 	}
-	if d.Self.Config.MayBackUpCluster() {
+	if s.Self.Config.MayBackUpCluster() {
 		row.Report = s.addToReport
 		row.ByItself.OnNode = s.step
-		row.Run = s.watchLosses
+		row.Run = func() {
+			s.Self.Go(s.watchPlace)
+			s.watchLosses()
+		}
 		row.DespitePause = "It only reads the backup, for the status."
 	}
 	return row

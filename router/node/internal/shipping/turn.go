@@ -72,6 +72,7 @@ func (t *turn) write() {
 		return clusterbackup.Open(ctx, clusterbackup.Config{
 			Source: t.Service, Place: t.place, Node: cfg.Name, Program: version.String(), Packs: t.packs,
 			Whole: cfg.BackupWhole, Keep: cfg.BackupKeep, MaxAge: cfg.BackupMaxAge, Interval: t.interval(), Check: t.checkEvery(),
+			DeletedAt: func(group string, shard uint64) time.Time { return t.Catalog.Current().DeletedAt(group, shard) },
 		})
 	}
 	for t.ctx.Err() == nil {
@@ -117,7 +118,18 @@ func (t *turn) ship(w *clusterbackup.Writer) {
 		}
 		t.noteError(err)
 		t.noteHealth()
-		process.Sleep(t.ctx, min(t.ticks(1)-time.Since(began), t.interval()-time.Since(round)))
+		t.rest(w, min(t.ticks(1)-time.Since(began), t.interval()-time.Since(round)))
+	}
+}
+
+// rest ends early if somebody waits for a point.
+func (t *turn) rest(w *clusterbackup.Writer, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-w.Urged():
+	case <-t.ctx.Done():
 	}
 }
 
@@ -125,7 +137,7 @@ func (t *turn) ship(w *clusterbackup.Writer) {
 func (t *turn) followSchedule(w *clusterbackup.Writer) {
 	var failure error
 	var retry time.Time
-	for ; t.ctx.Err() == nil; process.Sleep(t.ctx, t.ticks(1)) {
+	for ; t.ctx.Err() == nil; t.rest(w, t.ticks(1)) {
 		h := w.Health()
 		next, again := policy.NextRun(t.when(), h.Reached)
 		due := h.Wanted || failure != nil || again && !next.After(t.Self.Clock.Now())
@@ -200,7 +212,7 @@ func (t *turn) noteStall(last *progress) {
 	if w := t.writer.Load(); w != nil {
 		sum += w.Written.Load() + w.Health().Steps
 	}
-	if sum != last.sum {
+	if sum != last.sum || t.place.IsListing() { // a listing may be silent for longer, and has its own limit
 		*last = progress{sum, time.Now()}
 	} else if time.Since(last.at) > t.ticks(turnPatience) {
 		t.noteFailure(errStalled, last.at)
@@ -226,7 +238,7 @@ func (t *turn) noteHealth() {
 			t.Self.Log.Warn("the cluster's backup begins anew", "place", t.place.Place(), "reason", h.Note)
 		}
 		r.Folder, r.Point, r.Checked, r.Full = w.Place(), h.Reached, h.Checked, h.Full
-		r.Note, r.Trouble, r.Stuck, r.saving = h.Note, trouble, stuck, h.Saving
+		r.Note, r.Trouble, r.Stuck, r.saving, r.Witness = h.Note, trouble, stuck, h.Saving, h.Witness
 	})
 }
 

@@ -1,0 +1,12 @@
+package api
+
+// BackupPurge is the result of purging a group's past from the backups.
+type BackupPurge struct {
+	Group string `json:"group"`
+	// Exists means that the group lives, and keeps a fresh full backup.
+	Exists bool `json:"exists"`
+	// Places has the folders from which files were removed.
+	Places []string `json:"places"`
+	// Failures names the nodes that may still have backups of the single group.
+	Failures []string `json:"failures,omitempty"`
+}
