@@ -68,7 +68,11 @@ func (p *planner) relocate(g *Group, m policy.Misplaced) Step {
 		zones, reason = target.KeepZonesIfPossible, m.Node+": "+m.Ban.String()
 	}
 	c := p.preferSteady(targets{}, func(t targets) choice {
-		q := p.question(g, moving, t)
+		ask := p.question
+		if m.Ban == nil && g.Mode == settings.MovesBalance { // or balancing could send the copy away again
+			ask, t.leftOnce = p.balancingQuestion, true
+		}
+		q := ask(g, moving, t)
 		q.Zones, q.MayStay = zones, false
 		return p.choose(g, q)
 	})
