@@ -68,6 +68,8 @@ type Config struct {
 	// Wrote receives the duration of each write of the logs. A write ends with a sync of the disk,
 	// and all proposals wait for it. It must not block. Nil: not called.
 	Wrote func(took time.Duration)
+	// Disk keeps the host from filling its disk. Nil: nothing does.
+	Disk Disk
 	// OnEvent receives events of replicas, on a goroutine of the host. Nil: not called.
 	OnEvent func(Event)
 	// OnFatal receives the reason why the process is about to stop, on the goroutine that failed.

@@ -51,5 +51,5 @@
 // # What it never does
 //
 // It doesn't look into entries, remove duplicates, repeat proposals, or choose members or leaders.
-// It doesn't survive a failing disk: it calls Config.OnFatal and stops the process.
+// It avoids filling its disk (room.go), but doesn't survive a failing one: it calls Config.OnFatal and stops the process.
 package txlog

@@ -34,6 +34,8 @@ func logStoreConfig() config.LogDBConfig {
 type logStoreFactory struct {
 	// fs, if not nil, is the file system without our wrappers.
 	fs config.IFS
+	// disk, if not nil, learns of each write before it begins.
+	disk Disk
 	// large, if not nil, is the host of a largeStore between the two.
 	large largeHost
 	// opened, if not nil, receives the store.
@@ -62,8 +64,12 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 	if f.fs != nil {
 		cfg.Expert.FS = f.fs // the library recognizes the system's file system by identity, and syncs it faster
 	}
+	if f.disk != nil && f.disk.Full() {
+		// On the file system that it recognizes, it allocates its files in advance. That would take all that is left.
+		cfg.Expert.FS = struct{ config.IFS }{cfg.Expert.FS}
+	}
 	workers := cfg.Expert.Engine.ExecShards
-	s := &logStore{own: workers, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
+	s := &logStore{own: workers, disk: f.disk, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
 	store, err := openLibraryStore(cfg, busy, dirs, walDirs)
 	if err == nil && f.large != nil {
 		store, err = openLargeStore(checkedStore{store, f.large, &s.writing}, cfg.Expert.FS, dirs[0], f.large)
@@ -91,6 +97,7 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 // it. And a replica that forgot a change of members could wait forever for the vote of a removed one.
 type logStore struct {
 	raftio.ILogDB
+	disk        Disk   // may be nil
 	own         uint64 // this wrapper's worker number
 	scratch     [][]raftpb.Update
 	wrote       func([]raftpb.Update)
@@ -153,6 +160,9 @@ func (s *logStore) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 	s.scratch[worker-1] = kept
 	if len(kept) == 0 {
 		return nil
+	}
+	if s.disk != nil {
+		s.disk.BeforeWrite(sizeOf(kept))
 	}
 	begun := time.Now()
 	ended := s.stalls.write(worker)

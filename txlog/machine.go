@@ -133,6 +133,9 @@ func (m *machine) SaveSnapshot(fixed any, w io.Writer, stop <-chan struct{}) err
 }
 
 func (m *machine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
+	if disk := m.group.host.cfg.Disk; disk != nil {
+		r = &patientReader{Reader: r, disk: disk, shard: m.group.id, stop: stop}
+	}
 	err := m.sm.RecoverFromSnapshot(r, stop)
 	if errors.Is(err, ErrStopped) && closed(stop) {
 		return statemachine.ErrSnapshotStopped

@@ -60,6 +60,9 @@ func (s snapshotFS) OpenForAppend(name string) (vfs.File, error) {
 type snapshotFile struct{ vfs.File }
 
 func (f snapshotFile) Write(b []byte) (int, error) {
+	if string(b) == abandonedEnd {
+		return len(b), nil
+	}
 	n, err := f.File.Write(b)
 	if err != nil {
 		return n, err

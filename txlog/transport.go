@@ -21,6 +21,7 @@ type transportFactory struct {
 	service    byte
 	deployment uint64
 	log        *slog.Logger
+	disk       Disk                             // may be nil
 	lost       func(NodeID)                     // called if a peer that was connected is gone
 	made       func(*transport)                 // called with the result of Create
 	witness    func(shard, replica uint64) bool // reports whether a replica on this host is a witness
@@ -68,6 +69,7 @@ type transport struct {
 	reading  chan raftpb.Message // heartbeats that confirm reads, see sendBeats
 
 	receiving sync.RWMutex // held shared while the library takes a chunk
+	arrivals  arrivals
 
 	mu     sync.Mutex
 	closed bool
@@ -152,7 +154,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		}
 		batch, dropped, err := decodeBatch(frame, room)
 		dropped += t.dropWitnessEntries(&batch)
-		batch.Requests = t.dropBeatsForVoters(t.dropFenced(batch.Requests))
+		batch.Requests = t.dropForFullDisk(t.dropBeatsForVoters(t.dropFenced(batch.Requests)))
 		t.catchUp.received(batch.Requests)
 		t.withheld.heard(batch.Requests)
 		if err != nil || dropped > 0 {
@@ -212,10 +214,12 @@ func (t *transport) takeChunk(chunk raftpb.Chunk) bool {
 	return t.chunks(chunk)
 }
 
-// receiveChunks hands the chunks of a snapshot to the library and answers each. If the disk is full
-// or broken, the library panics. That must stop the process, so the panic isn't recovered.
+// receiveChunks hands the chunks of a snapshot to the library and answers each. It refuses one that doesn't fit.
+// If the disk is broken, the library panics. That must stop the process, so the panic isn't recovered.
 func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
 	var frame []byte // the chunk has a copy of its data
+	var in arrival
+	defer t.abandon(&in)
 	for {
 		var err error
 		if frame, err = c.ReadFrameInto(frame); err != nil {
@@ -231,10 +235,11 @@ func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
 			_ = c.Send([]byte{chunkRefused})
 			return
 		}
-		if !t.takeChunk(chunk) {
+		if !t.awaitRoom(&in, &chunk) || !t.takeChunk(chunk) {
 			_ = c.Send([]byte{chunkRefused})
 			return
 		}
+		t.took(&in, &chunk)
 		if g := t.nonVoter(replicaKey{chunk.ShardID, chunk.ReplicaID}); g != nil {
 			g.countChunk(&chunk)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -92,6 +93,9 @@ func (n *Node) start(ctx context.Context, cfg Config, subjects func(*Node) subje
 		return err
 	}
 	if n.self, err = process.New(cfg, n.dir.NodeID()); err != nil {
+		return err
+	}
+	if err := n.self.Meter.OpenSpare(filepath.Join(n.dir.Path, datadir.SpareFile)); err != nil {
 		return err
 	}
 	n.self.Explain, n.check.Self = n.check.Explain, n.self

@@ -311,6 +311,8 @@ func (ld *Leadership) checkSuccessor(ctx context.Context, c *replica.Replica, to
 			return refused("unavailable", "it does not answer; bring it back, or choose another node")
 		case r.Status == "draining":
 			return refused("draining", "it is stopping; choose another node")
+		case r.DiskFull && !ld.Self.Meter.Full():
+			return refused("disk_full", "its disk is full; make room there, or choose another node")
 		case !open:
 			return refused("unavailable", "its copy is not open yet; try again later")
 		case reported.Diverged != nil:

@@ -5,6 +5,10 @@
 // stays. The initial values are those of an idle machine, so that a missing value never makes a
 // policy move anything.
 //
+// A disk fills in three stages. Below its reserve it is low: groups stop writing if too many of their disks are,
+// and it takes no new copy. Below a quarter of that it is full: only the catalog and flushes still use it. When
+// nothing is left, the node frees half of a spare file, and the other half at its next start (guard.go).
+//
 // Shares refer to the whole machine, not to the limits of a container, because policies compare the
 // nodes of a cluster. Only [DefaultMemory] follows those limits.
 package measure
@@ -31,6 +35,8 @@ type Sample struct {
 	DiskFree   float64 `json:"disk_free"`   // of the file system with the data directory
 	// DiskLow means that so little is free that writes should stop.
 	DiskLow bool `json:"disk_low,omitempty"`
+	// DiskFull means that the node's copies take no more data. The disk is then low too.
+	DiskFull bool `json:"disk_full,omitempty"`
 }
 
 // Disk returns the free and total bytes of the file system that a directory is on.
@@ -52,9 +58,11 @@ type Meter struct {
 	// CPU replaces the measurement of the processors, unless it is nil. Set it before the first reading.
 	CPU func() float64
 
-	dir     string
-	disk    Disk
-	reserve uint64 // bytes that should stay free; 0: by the size of the disk
+	dir      string
+	disk     Disk
+	reserve  uint64 // bytes that should stay free; 0: by the size of the disk
+	replaced bool   // disk is not the real one
+	guard    guard
 
 	mu         sync.Mutex
 	last       Sample
@@ -66,10 +74,11 @@ type Meter struct {
 // New returns a meter for the disk with the directory dir. reserve is the number of bytes that
 // should stay free; 0: by the size of the disk. If disk is nil, the operating system is asked.
 func New(dir string, reserve uint64, disk Disk) *Meter {
-	if disk == nil {
+	replaced := disk != nil
+	if !replaced {
 		disk = usage
 	}
-	return &Meter{dir: dir, disk: disk, reserve: reserve, last: Sample{MemoryFree: 1, DiskFree: 1}}
+	return &Meter{dir: dir, disk: disk, replaced: replaced, reserve: reserve, last: Sample{MemoryFree: 1, DiskFree: 1}}
 }
 
 func usage(ctx context.Context, dir string) (free, total uint64, err error) {
@@ -157,7 +166,8 @@ func (m *Meter) measure() {
 		if m.last.DiskLow { // ends only after some more room was freed, so that it doesn't flap
 			reserve += reserve / 4
 		}
-		m.last.DiskLow = free < reserve
+		m.last.DiskFull = m.Full()
+		m.last.DiskLow = free < reserve || m.last.DiskFull
 	}
 }
 

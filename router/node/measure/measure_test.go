@@ -2,6 +2,8 @@ package measure
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 )
@@ -62,4 +64,40 @@ func TestADiskIsLowBeforeItIsFull(t *testing.T) {
 			t.Errorf("%s: want DiskLow with %d bytes free, but not with %d", c.about, c.stillLow, c.stillNot)
 		}
 	}
+}
+
+// The test replaces the disk after New, so that the meter keeps its spare file.
+func TestTheSpareFileIsFreedInTwoSteps(t *testing.T) {
+	const total = 100 << 30
+	path, free := filepath.Join(t.TempDir(), "spare"), uint64(total/2)
+	start := func() *Meter {
+		m := New(filepath.Dir(path), 0, nil)
+		m.disk = func(context.Context, string) (uint64, uint64, error) { return free, total, nil }
+		if err := m.OpenSpare(path); err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	m := start()
+	want := func(when string, size int64, full bool) {
+		t.Helper()
+		err := m.KeepSpare(0)
+		info, _ := os.Stat(path)
+		if err != nil || info.Size() != size || m.Full() != full {
+			t.Fatalf("%s: the file has %d bytes, and Full is %t: %v", when, info.Size(), m.Full(), err)
+		}
+	}
+	want("with room", spareLeast, false)
+	free = 100 << 20
+	want("below the floor", spareLeast, true)
+	free = 0
+	m.BeforeWrite(1)
+	m.MakeRoom()
+	want("without a free byte", spareLeast/2, true)
+	m = start()
+	want("after a start", 0, true)
+	free = 3 << 29
+	want("just above the floor", 0, true)
+	free = total / 2
+	want("with room again", spareLeast, false)
 }

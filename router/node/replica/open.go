@@ -37,6 +37,7 @@ func (rs *Set) OpenLogs() error {
 	rs.host, err = txlog.Open(txlog.Config{
 		Dir: filepath.Join(rs.Dir.Path, datadir.RaftDir), NodeID: rs.Self.ID, Peers: rs.Peers,
 		Profile: profile, Log: rs.Self.Log, OnFatal: rs.Self.LogFailed, SnapshotEntries: rs.Self.Config.Overrides.SnapshotEntries,
+		Disk:   diskGuard{rs.Self.Meter, rs},
 		Sealed: rs.Dir.Runs().Last().Step,
 		Wrote:  func(took time.Duration) { rs.timings.write.Observe(took.Seconds()) },
 	})
@@ -72,7 +73,7 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 		Group: name,
 		Store: store.Options{
 			Dir: dir, Cache: rs.cache, Log: rs.Self.Log.With("group", name),
-			MemTableBytes: rs.memTableBytes(),
+			MemTableBytes: rs.memTableBytes(), Disk: rs.Self.Meter,
 		},
 		Cores: engine.Cores{Many: rs.Self.Config.ApplyCores}, Memory: func() int { return int(rs.rowShare.Load()) },
 		Local: c.session, Env: rs.Self.Env, Log: rs.Self.Log, Fatal: rs.Self.Fatal,

@@ -22,7 +22,7 @@ func RunWithDisks(t *testing.T, test func(t *testing.T, network *Network)) {
 		return
 	}
 	image := newImage(t)
-	for _, probe := range [][]string{formatCommand(image), mountCommand(image, t.TempDir())} {
+	for _, probe := range [][]string{formatCommand(image, "4G"), mountCommand(image, t.TempDir())} {
 		if output, err := withOwnMounts(t, probe).CombinedOutput(); err != nil {
 			t.Skipf("a power loss needs Linux, root, loop devices and e2fsprogs: %v %s", err, output)
 		}
@@ -37,8 +37,8 @@ func withOwnMounts(t *testing.T, command []string) *exec.Cmd {
 	return exec.CommandContext(t.Context(), "unshare", append([]string{"-m"}, command...)...)
 }
 
-func formatCommand(image string) []string {
-	return []string{"/sbin/mkfs.ext4", "-q", "-E", "lazy_itable_init=1,lazy_journal_init=1", image, "4G"}
+func formatCommand(image, size string) []string {
+	return []string{"/sbin/mkfs.ext4", "-q", "-m0", "-b4096", "-E", "lazy_itable_init=1,lazy_journal_init=1", image, size}
 }
 
 func mountCommand(image, folder string) []string {
@@ -54,10 +54,13 @@ type Disk struct {
 }
 
 // NewDisk returns an empty disk. The test must be run by RunWithDisks.
-func NewDisk(t *testing.T) *Disk {
+func NewDisk(t *testing.T) *Disk { return NewDiskOfSize(t, "4G") }
+
+// NewDiskOfSize is NewDisk with a size such as 64M.
+func NewDiskOfSize(t *testing.T, size string) *Disk {
 	t.Helper()
 	d := &Disk{Folder: t.TempDir(), t: t, image: newImage(t)}
-	d.run(formatCommand(d.image)...)
+	d.run(formatCommand(d.image, size)...)
 	d.mount()
 	t.Cleanup(d.unmount)
 	return d

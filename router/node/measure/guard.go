@@ -1,0 +1,143 @@
+package measure
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"lockstep/txlog/system"
+)
+
+// The spare file is as large as the node's data, within these limits and those of a small disk. A start writes
+// at most what was not flushed. So a node with little data stays small.
+const (
+	spareLeast = 8 << 20
+	spareMost  = 256 << 20
+	// lastBytes is the free space below which the next write may fail.
+	lastBytes = 1 << 20
+)
+
+// guard keeps a node alive on a disk that fills although writes have stopped, or because other nodes still have room.
+type guard struct {
+	full atomic.Bool
+
+	mu     sync.Mutex
+	path   string // of the spare file; empty: there is none
+	spare  int64  // its size
+	halved bool   // the rest is for the next start
+}
+
+// floorOf returns the free space below which a disk is full.
+func (m *Meter) floorOf(total uint64) int64 {
+	reserve := min(cmp.Or(m.reserve, reserveOf(total)), reserveOf(total))
+	return int64(max(reserve/4, min(32<<20, total/10)))
+}
+
+// Full reports whether the rest of the disk is needed for the catalog and for flushes. It is quick.
+func (m *Meter) Full() bool { return m.guard.full.Load() }
+
+// OpenSpare names the file with which the node keeps space aside. On a full disk it frees that space, so call it
+// before the node writes. A meter with a replaced Disk has no such file, because that couldn't change its numbers.
+func (m *Meter) OpenSpare(path string) error {
+	g := &m.guard
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	m.checkDisk(0)
+	if m.replaced {
+		return nil
+	}
+	g.path = path
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("find the space that was kept aside: %w", err)
+	case m.Full():
+		return g.shrink(0)
+	}
+	g.spare = info.Size()
+	return nil
+}
+
+// KeepSpare lets the spare file grow for a node with so much data, as far as the disk has room. Call it regularly.
+func (m *Meter) KeepSpare(dataBytes int64) error {
+	g := &m.guard
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	free, floor := m.checkDisk(0)
+	if g.path == "" || m.Full() {
+		return nil
+	}
+	g.halved = false
+	wanted := min(max(dataBytes/spareLeast*spareLeast, spareLeast), spareMost, floor, g.spare+free-floor)
+	if wanted <= g.spare {
+		return nil
+	}
+	f, err := os.OpenFile(g.path, os.O_WRONLY|os.O_CREATE, 0o640)
+	if err == nil {
+		err = errors.Join(system.Allocate(f, g.spare, wanted), f.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("keep %d bytes aside for a full disk: %w", wanted, err)
+	}
+	g.spare = wanted
+	return nil
+}
+
+// BeforeWrite makes room for a write whose failure would stop the node. It asks the disk, which takes microseconds.
+func (m *Meter) BeforeWrite(bytes int64) {
+	m.guard.mu.Lock()
+	defer m.guard.mu.Unlock()
+	m.checkDisk(bytes)
+}
+
+// MakeRoom is called after a write has found no space.
+func (m *Meter) MakeRoom() {
+	m.guard.mu.Lock()
+	defer m.guard.mu.Unlock()
+	m.guard.halve()
+}
+
+// checkDisk notes whether the disk is full. The caller holds the guard's mutex.
+func (m *Meter) checkDisk(writing int64) (free, floor int64) {
+	g := &m.guard
+	available, total, err := m.disk(context.Background(), m.dir)
+	if err != nil || total == 0 {
+		return 0, 0
+	}
+	free, floor = int64(min(available, 1<<62)), m.floorOf(total)
+	switch {
+	case free < writing+lastBytes:
+		g.halve()
+	case free < floor:
+		g.full.Store(true)
+	case free > 2*floor: // the spare file is at most one floor, so freeing it never ends the state
+		g.full.Store(false)
+	}
+	return free, floor
+}
+
+// halve frees half of the spare file, once. Another program may take that too.
+func (g *guard) halve() {
+	g.full.Store(true)
+	if !g.halved && g.spare > 0 {
+		g.halved = g.shrink(g.spare/2) == nil // otherwise the write fails, and reports the disk's trouble
+	}
+}
+
+func (g *guard) shrink(size int64) error {
+	f, err := os.OpenFile(g.path, os.O_WRONLY, 0)
+	if err == nil {
+		err = errors.Join(f.Truncate(size), f.Sync(), f.Close()) // some file systems free nothing before the sync
+	}
+	if err != nil {
+		return fmt.Errorf("free the space that was kept aside: %w", err)
+	}
+	g.spare = size
+	return nil
+}
