@@ -318,6 +318,7 @@ func acrossRecord(v View, id entry.ID) (*coordinator.Record, error) {
 func acrossProblem(err error) (p *api.Problem) {
 	var part *driver.PartError
 	var refusal *program.Refusal
+	var full driver.FullError
 	switch {
 	case errors.As(err, &part):
 		p = acrossProblem(part.Err)
@@ -325,6 +326,8 @@ func acrossProblem(err error) (p *api.Problem) {
 		return p
 	case errors.As(err, &refusal):
 		return refused(refusal)
+	case errors.As(err, &full):
+		return &api.Problem{Code: "group_full", Detail: full.Error()}
 	case errors.Is(err, driver.ErrRowHeld):
 		p = rowHeld()
 		var held interface{ WhatHolds() string }

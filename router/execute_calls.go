@@ -79,7 +79,7 @@ func (m *statementMeter) replied(id entry.ID, reply *outcome.Reply) {
 		m.revision = reply.Outcome.Revision
 	}
 	switch o := &reply.Outcome; {
-	case isDirect && reply.Kind != outcome.Executed && o.Code != outcome.CodeHeld: // it is a retry, or another attempt follows
+	case isDirect && reply.Kind != outcome.Executed && o.Code != outcome.CodeHeld && !reply.IsFull(): // it is a retry, or another attempt follows
 		m.uncounted = m.uncounted[:0]
 	case o.Code == "":
 		m.count(nil, nil)

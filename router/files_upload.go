@@ -259,7 +259,7 @@ func (u *uploader) lookBack() (done bool, p *api.Problem) {
 // caller now. The refusal would say that the file was not stored.
 func (u *uploader) recallDespite(refusal *api.Problem) (done bool, p *api.Problem) {
 	final := refusal.Code == access.Code || refusal.Code == program.CodeFenced
-	if !final && !slices.Contains([]string{"held", "row_held", "disk_full", "diverged"}, refusal.Code) {
+	if !final && !slices.Contains([]string{"held", "row_held", "group_full", "disk_full", "diverged"}, refusal.Code) {
 		return false, refusal
 	}
 	switch earlier, p := u.take(&fileStep{Kind: stepRecall, Write: u.next, Level: "linearizable"}); {
@@ -370,7 +370,8 @@ func (u *uploader) finish(step file.Step, data []byte) *api.Problem {
 // the client doesn't know the key, or it has data from a body that turned out to be corrupt. One that
 // exceeds a quota counts too, because it would keep all other uploads out for an hour.
 func (u *uploader) hopeless(p *api.Problem) bool {
-	return u.state.Content != 0 && (p.Revision != 0 || p.Code == file.CodeQuota || u.corrupt && u.wrote || !u.keyed && p.NotApplied())
+	exceedsQuota := p.Code == file.CodeQuota || p.Code == "group_full"
+	return u.state.Content != 0 && (p.Revision != 0 || exceedsQuota || u.corrupt && u.wrote || !u.keyed && p.NotApplied())
 }
 
 // cancel frees the space of the upload. If that fails, the upload expires.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
 	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/router/windows"
@@ -25,6 +26,9 @@ func rowHeld() *api.Problem {
 
 // awaitRelease pauses before a held transaction is tried again, or returns why it gives up.
 func (c *call) awaitRelease() *api.Problem {
+	if reply := &c.answer.Reply; reply.IsFull() {
+		return &api.Problem{Code: outcome.CodeFull, Detail: reply.Outcome.Message, Unknown: c.req.Attempted}
+	}
 	if c.heldSince.IsZero() {
 		c.heldSince = time.Now()
 	}

@@ -48,6 +48,8 @@ type GroupStatus struct {
 	Labels       map[string]string `json:"labels,omitempty"`
 	Partitions   []PartitionStatus `json:"partitions"`
 	SchemaChange *SchemaChange     `json:"schema_change,omitempty"`
+	// Quota is nil if the group has none, or no primary.
+	Quota *Quota `json:"quota,omitempty"`
 	// BeginsAfter is above the revisions of the deleted groups that had this name, or 0.
 	BeginsAfter uint64 `json:"begins_after,omitempty"`
 	// Recoveries lists the group's recoveries, newest first.

@@ -112,6 +112,7 @@ var rules = [...]rule{
 	{"already_committed", 409, "The transaction has already committed", false, notApplied, false},
 	{"lease_lost", 409, "The receipt is no longer valid", false, notApplied, false},
 	{"topic_full", 409, "The topic is full", false, notApplied, false},
+	{"group_full", 409, "The group has reached its quota", false, notApplied, false},
 	{"quota_exceeded", 409, "The files would exceed their quota", false, notApplied, false},
 	{"upload_conflict", 409, "The data doesn't continue the upload", false, notApplied, false},
 	{"not_failed", 409, "There is nothing to retry", false, notApplied, false},

@@ -443,4 +443,12 @@ var stateKinds = []stateKind{
 		indexed := strings.Replace(present, `"expires":"until"`, `"expires":"until","indexes":{"by_id":{"columns":["id"]}}`, 1)
 		return g.tryAs(g.admin, "PUT", "/schema?"+g.timeout(), indexed)
 	}},
+	{"quotas", "quota", func(g *eventGroup) string {
+		cell := g.tryAs(g.admin, "PUT", "/settings", `{"quota": "1TiB"}`)
+		awaits(g.t, "the group has its quota and knows its size", func() bool {
+			_, status := g.ask(g.admin, "GET", "", "")
+			return strings.Contains(status, `"limit_bytes"`) && !strings.Contains(status, `"measuring"`)
+		})
+		return cell
+	}},
 }

@@ -109,6 +109,13 @@ var alertCases = []alertCase{{
 	lowered: [][2]string{{"quota_bytes > 0)) > 0.8", "quota_bytes > 0)) > 0"}},
 	once:    func(c *faultyCluster) { c.n1.must("PUT", "/v1/groups/bank/files/a", "{}") },
 }, {
+	name:  "a group reaches its quota",
+	fires: []string{"LockstepGroupNearlyFull", "LockstepGroupFull"},
+	once: func(c *faultyCluster) {
+		c.n1.must("PUT", "/v1/groups/bank/files/a", "{}")
+		c.n1.must("PUT", "/v1/groups/bank/settings", `{"quota": 1}`)
+	},
+}, {
 	name:    "timers fail, fall behind and stay paused",
 	fires:   []string{"LockstepScheduleFailing", "LockstepDelayedCallsFailed", "LockstepTimersBehind", "LockstepTimersPaused"},
 	lowered: [][2]string{{"timers_behind_seconds) > 300", "timers_behind_seconds) > 3"}},
@@ -412,6 +419,7 @@ func TestSlowMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	later := []string{"lockstep_policy_failures_total", "lockstep_scrub_verdict_time_seconds", "lockstep_job_failed", "lockstep_rollout_failed", "lockstep_job_due_time_seconds", "lockstep_peer_certificate_end_time_seconds"}
 	later = append(later, "lockstep_standby_copies", "lockstep_standby_lag_seconds") // these need a standby site
 	later = append(later, "lockstep_erasure_overdue")
+	later = append(later, "lockstep_quota_limit_bytes", "lockstep_quota_used_bytes") // these need a quota
 	later = append(later, "lockstep_mirror_delay_seconds", "lockstep_mirror_failing")
 	later = append(later, "lockstep_cluster_backup_age_seconds", "lockstep_cluster_backup_max_age_seconds") // these need backup.cluster
 	later = append(later, "lockstep_cluster_backup_check_age_seconds", "lockstep_cluster_backup_check_max_age_seconds")

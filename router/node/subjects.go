@@ -52,6 +52,8 @@ func (n *Node) listSubjects() subject.List {
 		n.authority.RoleSubject(),
 		n.certs.Subject(certs.Cluster{Catalog: n.catalog, Admin: n.admin, Monitor: n.monitor, Remote: n.remote}),
 		n.authority.LeaseSubject(),
+		n.quotaSubject(),
+		n.diskSubject(),
 		primaries.Subject(primaries.Deps{
 			Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Placer: n.placer,
 			Leadership: n.leadership, Fenced: n.sites.Fenced,

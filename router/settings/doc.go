@@ -9,7 +9,7 @@
 //	last_copy, replace_after                          whether and when lost copies are replaced by witnesses
 //	erase_every                                       how often deleted data is removed from the disks
 //	moves, heal_after                                 whether and when copies move to other nodes by themselves
-//	key_retention, used_ids                           copied into the group's log, because execution depends on it
+//	key_retention, used_ids, quota                    copied into the group's log, because execution depends on it
 //	timers_per_second                                 the most delayed calls and runs of schedules that a primary makes
 //	file_quota, file_folders                          limits of files, which routers put into each operation
 //	update_windows                                    times at which routers refuse updates or heavy queries (package windows)

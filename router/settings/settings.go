@@ -55,6 +55,8 @@ type Settings struct {
 	// TimersPerSecond limits delayed calls and runs of schedules together.
 	TimersPerSecond int
 	Files           Files
+	// Quota limits the group's size in bytes, or is 0.
+	Quota int64
 	// Windows is nil if there are none. WindowsText is the setting as it was written.
 	Windows     *windows.Windows
 	WindowsText json.RawMessage
@@ -122,6 +124,7 @@ func forms() []form {
 			}
 			return nil
 		}, func(s *Settings) any { return s.TimersPerSecond }},
+		{KeyQuota, readGroupQuota, showGroupQuota},
 		{KeyFileQuota, func(raw json.RawMessage, s *Settings) error {
 			return readQuota(raw, &s.Files.Quota)
 		}, func(s *Settings) any { return size(s.Files.Quota) }},
@@ -228,7 +231,7 @@ func Merge(before, change []byte) ([]byte, []Problem) {
 	return raw, nil
 }
 
-// MarshalJSON includes defaults, except that of used_ids.
+// MarshalJSON includes defaults, except those of used_ids and quota.
 func (s Settings) MarshalJSON() ([]byte, error) {
 	out := map[string]any{}
 	for _, f := range forms() {
@@ -236,6 +239,9 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 	}
 	if !s.ForgetsIDs() { // earlier releases would refuse the key, or write files that they can't read
 		delete(out, KeyUsedIDs)
+	}
+	if s.Quota == 0 { // likewise
+		delete(out, KeyQuota)
 	}
 	if s.Moves == "" { // see WithoutMoves
 		delete(out, KeyMoves)

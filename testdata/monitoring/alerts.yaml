@@ -342,6 +342,24 @@ groups:
           summary: 'The backup of the whole cluster has had no good check for too long.'
           runbook: 'lockstep status shows the last good check, and the error. lockstep backup verify checks the backup now, and lockstep cluster backup --full replaces it.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepClusterBackupUnchecked'
+  - name: lockstep-quotas
+    rules:
+      - alert: LockstepGroupNearlyFull
+        expr: max by (group) (lockstep_quota_used_bytes / lockstep_quota_limit_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.group }} uses {{ $value | humanizePercentage }} of its quota.'
+          runbook: 'Delete data, or raise the quota with lockstep group settings {{ $labels.group }} quota=SIZE.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepGroupNearlyFull'
+      - alert: LockstepGroupFull
+        expr: max by (group) (lockstep_quota_used_bytes / lockstep_quota_limit_bytes) >= 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.group }} has reached its quota, and refuses what adds data.'
+          runbook: 'Delete data, or raise the quota with lockstep group settings {{ $labels.group }} quota=SIZE.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepGroupFull'
   - name: lockstep-files
     rules:
       - alert: LockstepFilesNearlyFull

@@ -84,6 +84,11 @@ var (
 	ErrGone = errors.New("the group was deleted")
 )
 
+// FullError says that a group's quota has refused a part. The attempt is given up, so the id stays free.
+type FullError string
+
+func (e FullError) Error() string { return string(e) }
+
 // heldError is ErrRowHeld with the message of the participant.
 type heldError string
 

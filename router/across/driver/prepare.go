@@ -171,6 +171,8 @@ func (a *attempt) collect(calls []call) (held bool, err error) {
 			a.fail(c.Index, abort.Code, abort.Step, abort.Message)
 		case c.err != nil:
 			err = cmp.Or[error](err, &PartError{c.Index, p.Group.Name, c.err})
+		case c.reply.IsFull():
+			err = cmp.Or[error](err, &PartError{c.Index, p.Group.Name, FullError(o.Message)})
 		case c.reply.Kind == outcome.Held:
 			if a.held == nil {
 				a.heldSince = time.Now()

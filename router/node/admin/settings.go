@@ -163,6 +163,7 @@ func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]an
 		{settings.KeyHealAfter, engine.FormatTenants},
 		{settings.KeyEraseEvery, engine.FormatTenants},
 		{settings.KeyUsedIDs, engine.FormatSafety},
+		{settings.KeyQuota, engine.FormatSafety},
 	} {
 		if _, ok := given[s.key]; ok && cat.Format < s.format {
 			return settingsProblem(group, []settings.Problem{{

@@ -278,6 +278,7 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *api.GroupStatus, at Repli
 		}
 	}
 	s.Wanted, s.WantedWhy, s.Doubts = at.Wanted, at.WantedWhy, at.Doubts
+	s.Quota = at.Quota
 	s.TopicTroubles, s.TimerTroubles, s.BrokenRoles = at.TopicTroubles, at.TimerTroubles, at.BrokenRoles
 	for _, t := range at.Tasks {
 		s.Tasks = append(s.Tasks, api.TaskBrief{Task: t.Task, Holder: cat.HolderName(t.Holder), Epoch: t.Epoch,

@@ -185,6 +185,8 @@ type ReplicaReport struct {
 	Tasks     []TaskReport `json:"tasks,omitempty"`
 	Wanted    string       `json:"wanted,omitempty"`
 	WantedWhy string       `json:"wanted_why,omitempty"`
+	// Quota comes only from the primary of a group that has one.
+	Quota *api.Quota `json:"quota,omitempty"`
 	// TopicTroubles, TimerTroubles and BrokenRoles also come only from the primary.
 	TopicTroubles []api.Trouble   `json:"topic_troubles,omitempty"`
 	TimerTroubles []api.Trouble   `json:"timer_troubles,omitempty"`

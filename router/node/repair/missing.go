@@ -182,8 +182,8 @@ func (rp *Repairer) prepareAgain(ctx context.Context, group string, who access.W
 			results = append(results, v.Outcome.Result)
 		case v.Kind != outcome.Held:
 			return nil, &api.Problem{Code: "in_doubt", Group: group, Step: v.Outcome.Step, Detail: fmt.Sprintf("the part aborts with %s: %s%s", v.Outcome.Code, v.Outcome.Message, advice)}
-		case time.Now().After(giveUp):
-			return nil, &api.Problem{Code: outcome.CodeHeld, Group: group, Detail: v.Outcome.Message}
+		case v.IsFull() || time.Now().After(giveUp):
+			return nil, &api.Problem{Code: v.Outcome.Code, Group: group, Detail: v.Outcome.Message}
 		default:
 			process.Sleep(ctx, settlePause)
 		}

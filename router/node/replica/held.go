@@ -32,6 +32,9 @@ func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Re
 		if err != nil || v.Kind != outcome.Held {
 			return v, err
 		}
+		if v.IsFull() {
+			return v, &api.Problem{Code: outcome.CodeFull, Group: c.Group, Detail: v.Outcome.Message}
+		}
 		held := &api.Problem{Code: outcome.CodeHeld, Group: c.Group, Detail: v.Outcome.Message}
 		for {
 			if time.Until(deadline) < heldMargin || assigns && time.Since(began) > heldAssignWait {

@@ -71,6 +71,7 @@ func (sup *Supervisor) Run() {
 					sup.propagateAccess(c)
 					sup.propagateFeed(c)
 					sup.propagateFormat(c)
+					sup.propagateQuota(c)
 					sup.supervise(c, wakes)
 				} else {
 					leadership.SetPreference(c, nil)

@@ -238,6 +238,7 @@ list) is taken as it is, anything else as text.
                                  forget: it may run again after key_retention
   erase_every                    how often deleted data is removed from the disks
   timers_per_second              the most delayed calls and runs of schedules
+  quota                          the most data, such as 50GiB; none is the default (not shown)
   file_quota, file_folders       the space for files; quota and retention by folder
   update_windows                 when updates or heavy queries are refused`,
 		Example: `  lockstep group settings bank
