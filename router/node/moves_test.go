@@ -227,6 +227,7 @@ func testMovesOfHiddenGroups(t *testing.T) {
 	}
 	n1.answers(tenant, "POST", "/v1/moves/explain", `{"as": "heal", "group": "secret"}`, 403)
 	n1.answers(tenant, "POST", "/v1/moves/explain", `{"policy": {"policy": "p", "task": "copy"}}`, 403)
+	n1.answers(tenant, "POST", "/v1/groups/bank/partitions", `{"node": "n1", "overrule_policy": true}`, 403)
 	n1.answers(tenant, "PUT", "/v1/moves/pause", `{"paused": true}`, 403)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 // Partitions adds, moves and removes replicas. Operations continue even if ctx ends the wait for
@@ -66,6 +67,11 @@ func (h partitionHandlers) add(ctx context.Context, rq *router.Request) *api.Pro
 		return p
 	}
 	rq.About, rq.OverrulesPolicy = spec.Node, spec.OverrulePolicy
+	if spec.OverrulePolicy { // it needs the right that changes policies, so that a group's own operator can't escape them
+		if p := rq.Require(callers.Operate, ""); p != nil {
+			return p
+		}
+	}
 	switch {
 	case spec.Node == "":
 		return api.Invalid("/node", "name the node that gets the copy")
