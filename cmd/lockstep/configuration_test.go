@@ -34,6 +34,19 @@ func TestSlowAConfigurationMovesBetweenClusters(t *testing.T) {
 	})
 }
 
+func TestSlowEndingARequireNeedsConsent(t *testing.T) {
+	t.Parallel()
+	server := addresses(startOneNode(t))
+	testscript.Run(t, testscript.Params{
+		Dir: "testdata/labels", RequireExplicitExec: true,
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		Setup: func(e *testscript.Env) error {
+			e.Setenv("LOCKSTEP_SERVER", server)
+			return nil
+		},
+	})
+}
+
 // configFolder writes pairs of a path and a text.
 func configFolder(t *testing.T, dir string, files ...string) string {
 	t.Helper()
