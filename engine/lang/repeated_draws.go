@@ -30,13 +30,17 @@ func (c *compiler) noteRepeatedDraws(comp ast.ComprehensionExpr) {
 	if !c.draws || runsOnce {
 		return
 	}
+	varying := []string{comp.IterVar(), comp.AccuVar()}
 	ast.PreOrderVisit(comp.LoopStep(), ast.NewExprVisitor(func(e ast.Expr) {
+		if e.Kind() == ast.ComprehensionKind && namesAny(e.AsComprehension().IterRange(), varying) {
+			varying = append(varying, e.AsComprehension().IterVar()) // it comes from the element, as in order.lines.map(line, …)
+		}
 		if e.Kind() != ast.CallKind {
 			return
 		}
 		call := e.AsCall()
 		isDraw := call.FunctionName() == "tx.uuid" || call.FunctionName() == "tx.random"
-		if !isDraw || namesVariable(call.Args()[0], comp.IterVar()) || c.hasNotedDraw(e.ID()) {
+		if !isDraw || namesAny(call.Args()[0], varying) || c.hasNotedDraw(e.ID()) {
 			return
 		}
 		argument := "…"
@@ -52,7 +56,9 @@ func (c *compiler) hasNotedDraw(id int64) bool {
 	return slices.ContainsFunc(c.repeated, func(draw repeatedDraw) bool { return draw.id == id })
 }
 
-func namesVariable(e ast.Expr, name string) (found bool) {
-	ast.PreOrderVisit(e, ast.NewExprVisitor(func(part ast.Expr) { found = found || isIdent(part, name) }))
+func namesAny(e ast.Expr, names []string) (found bool) {
+	ast.PreOrderVisit(e, ast.NewExprVisitor(func(part ast.Expr) {
+		found = found || slices.ContainsFunc(names, func(name string) bool { return isIdent(part, name) })
+	}))
 	return found
 }

@@ -40,6 +40,7 @@ func TestOnlyTheMistakesThatAChangeAddsAreNew(t *testing.T) {
 		"a filter would keep all or none": {table, table + ` a: {body: "return [1, 2].filter(n, tx.random(1 + 1) < 0.5)"}`, safe, safe, 1, 0},
 		"inner lists would be equal":      {table, table + ` a: {body: "return [1, 2].map(n, [1, 2].map(i, tx.uuid(i)))"}`, safe, safe, 1, 0},
 		"each element has its own id":     {table, table + ` a: {body: "return [1, 2].map(n, [0, 1].map(i, tx.uuid(2 * n + i)))"}`, safe, safe, 0, 0},
+		"lines come from their order":     {table, table + ` a: {body: "return [[1, 2], [3]].map(o, o.map(n, tx.uuid(n)))"}`, safe, safe, 0, 0},
 		"the elements refer to one id":    {table, table + ` a: {body: "return [tx.uuid(0)] + [1, 2].map(n, tx.uuid(0))"}`, safe, safe, 0, 0},
 		"each row gets its own token":     {table, withToken, before, safe, 0, 0},
 	} {
