@@ -2223,7 +2223,7 @@ paths:
       tags: [groups]
       operationId: erase
       summary: Begin to remove what the group has deleted so far from the disks of all nodes
-      description: Repeating it begins another erasure, and delays no earlier one.
+      description: Repeating it begins another erasure, and delays no earlier one. From format 10 on, the group may be a deleted one.
       responses:
         '200': {description: The new erasure, content: {application/json: {schema: {$ref: '#/components/schemas/Erasure'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -3416,6 +3416,7 @@ components:
       properties:
         group: {type: string}
         status: {type: string, enum: [none, waiting, cleaning, done], description: 'It waits for the past to end, and then the nodes clean their files'}
+        deleted: {type: boolean, description: 'The group no longer exists, so the erasure concerns all its data, and its revisions are 0'}
         revision: {type: integer, format: int64, description: It erases what was deleted up to this revision}
         erased_revision: {type: integer, format: int64, description: 'That of the latest erasure that is done, or 0'}
         began: {type: string, format: date-time}
@@ -3444,6 +3445,7 @@ components:
         node: {type: string}
         count: {type: integer, format: int64}
         until: {type: string, format: date-time, description: 'When it ends by itself, if that is known'}
+        never: {type: boolean, description: It is known not to end by itself}
         do: {type: string}
     Moves:
       type: object

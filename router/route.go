@@ -60,6 +60,8 @@ type Method struct {
 	// Precheck may refuse a client that waits for 100 Continue, before it sends a large body.
 	Precheck Handler
 	Serve    Handler
+	// WithoutGroup is called instead of Serve if the group doesn't exist, on whichever node has the request.
+	WithoutGroup Handler
 }
 
 // Handler answers a request, or returns the problem to answer with.

@@ -134,9 +134,13 @@ func (rq *Request) checkVerb() *api.Problem {
 
 // dispatch finds the group of a request that has passed the checks, reads its body, and calls its handler.
 func (s *Server) dispatch(rq *Request) *api.Problem {
-	where := rq.route.Where
+	where, serve := rq.route.Where, rq.method.Serve
 	if where != AnyNode {
-		if p := rq.CheckGroup(); p != nil {
+		switch p := rq.CheckGroup(); {
+		case p == nil:
+		case p.Code == "unknown_group" && rq.method.WithoutGroup != nil:
+			where, serve = AnyNode, rq.method.WithoutGroup
+		default:
 			return p
 		}
 	}
@@ -157,9 +161,9 @@ func (s *Server) dispatch(rq *Request) *api.Problem {
 		_ = rq.SyncCatalogBriefly()
 	}
 	if where == Replica {
-		return rq.AtReplica(rq.method.Serve)
+		return rq.AtReplica(serve)
 	}
-	return rq.method.Serve(rq)
+	return serve(rq)
 }
 
 // CheckGroup refuses an unknown group. It catches up first, because this node may have just started, or

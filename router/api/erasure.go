@@ -6,6 +6,8 @@ import "time"
 type Erasure struct {
 	Group  string `json:"group"`
 	Status string `json:"status"`
+	// Deleted means that the group no longer exists. The erasure then concerns all its data, and has no revision.
+	Deleted bool `json:"deleted,omitempty"`
 	// Revision is the last one whose deletions it erases. ErasedRevision is that of the latest erasure that is done.
 	Revision       uint64    `json:"revision"`
 	ErasedRevision uint64    `json:"erased_revision"`
@@ -44,18 +46,25 @@ type Remainder struct {
 	Name  string    `json:"name,omitempty"`
 	Node  string    `json:"node,omitempty"`
 	Count int64     `json:"count,omitempty"`
-	Until time.Time `json:"until,omitzero"` // when it ends by itself, if that is known
+	Until time.Time `json:"until,omitzero"`  // when it ends by itself, if that is known
+	Never bool      `json:"never,omitempty"` // it is known that it doesn't
 	Do    string    `json:"do,omitempty"`
 }
 
 // The kinds of a Remainder outside of the group's state.
 const (
-	RemainsInBackups      = "backups"
-	RemainsInFork         = "fork"
-	RemainsInForkBackups  = "backups of a deleted fork"
-	RemainsInMirror       = "mirror"
-	RemainsSetAside       = "set-aside data"
-	RemainsOnNode         = "absent node"
-	RemainsInSharingGroup = "group with shared transactions"
-	RemainsUnnamed        = "other places"
+	RemainsInBackups          = "backups"
+	RemainsInFork             = "fork"
+	RemainsInForkBackups      = "backups of a deleted fork"
+	RemainsInOriginal         = "original"
+	RemainsInOriginalBackups  = "backups of the original"
+	RemainsInNamesakeBackups  = "backups of a deleted namesake"
+	RemainsInFormerPlace      = "former place of backups"
+	RemainsInUnfinishedBackup = "unfinished backup"
+	RemainsInUnknownFolder    = "unknown folder"
+	RemainsInMirror           = "mirror"
+	RemainsSetAside           = "set-aside data"
+	RemainsOnNode             = "absent node"
+	RemainsInSharingGroup     = "group with shared transactions"
+	RemainsUnnamed            = "other places"
 )

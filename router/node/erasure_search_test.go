@@ -23,7 +23,7 @@ import (
 // because it may have data in a form that the search can't see.
 var (
 	storeFolder = regexp.MustCompile(`^((groups|aside|restores)/\d+-\d+|checks/\d+-\d+\.data|duplicate)$`)
-	textFile    = regexp.MustCompile(`^((node|runs|erased|failover|shards|formers|last-term)\.json|callers\.known|recovery\.token|task\.key|` +
+	textFile    = regexp.MustCompile(`^((node|backup-places|runs|erased|failover|shards|formers|last-term)\.json|callers\.known|recovery\.token|task\.key|` +
 		`history/\d+\.ndjson|checks/\d+-\d+\.(begins|handed-down|unverified|equal\.json|diverged\.json))$`)
 )
 
@@ -64,7 +64,7 @@ func searchDataFolder(folder string, needle []byte) (files []string, err error) 
 			found, err = txlogtest.Search(path, needle)
 		case storeFolder.MatchString(name):
 			found, err = storescan.Search(nil, path, needle)
-		case e.IsDir(), name == "lock": // closing that could end the node's lock
+		case e.IsDir(), name == "spare", name == "lock": // closing that could end the node's lock
 			return nil
 		case textFile.MatchString(name):
 			var text []byte

@@ -299,6 +299,8 @@ func (adm *Admin) saveProgress(ctx context.Context, group string) error {
 	params["pin"] = catalog.PinCounter + group
 	if cat.Format >= engine.FormatSafety {
 		params["now"] = adm.Self.Clock.Now().UnixMilli()
+		params["erasure"] = catalog.ErasureCounter + group // that of a namesake doesn't cover this group
+		steps = append(steps, step{"delete": step{"table": "counters", "key": []string{"params.erasure"}, "optional": true}})
 		for _, shard := range g.Logs() {
 			steps = append(steps, step{"upsert": step{"table": "counters", "row": step{"name": "'" + catalog.DeletedCounter(shard) + "'", "next": "params.now"}}})
 		}

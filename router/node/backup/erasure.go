@@ -14,11 +14,15 @@ func (bk *Manager) FilesOf(ctx context.Context, groups []string) (byPlace map[st
 	if bk.backups == nil {
 		return nil, nil
 	}
-	folders, err := untilDone(ctx, func() ([]clusterbackup.Folder, error) { return clusterbackup.Folders(ctx, bk.backups) })
-	places := []*backups.Store{bk.backups}
+	return filesByPlace(ctx, bk.backups, groups)
+}
+
+func filesByPlace(ctx context.Context, root *backups.Store, groups []string) (byPlace map[string][]backups.Backup, err error) {
+	folders, err := untilDone(ctx, func() ([]clusterbackup.Folder, error) { return clusterbackup.Folders(ctx, root) })
+	places := []*backups.Store{root}
 	for _, f := range folders {
-		if f.Place != bk.backups.Place() {
-			places = append(places, bk.backups.Within(f.Name))
+		if f.Place != root.Place() {
+			places = append(places, root.Within(f.Name))
 		}
 	}
 	byPlace = map[string][]backups.Backup{}

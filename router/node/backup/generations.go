@@ -20,6 +20,8 @@ type Generation struct {
 	Files []backups.Backup
 	// Foreign means that another cluster wrote it. Deleted means that this cluster no longer has its group.
 	Foreign, Deleted bool
+	// InFormerPlace means that the node's backup.dir no longer leads to it.
+	InFormerPlace bool
 	// Ends is the time by which the nodes have removed it, if they keep running. Zero means never, and Stays then says why.
 	Ends  time.Time
 	Stays string
@@ -29,9 +31,15 @@ type Generation struct {
 // old folders and of other clusters. Those of one place come oldest first. After an error, it returns what it has found.
 func (bk *Manager) Generations(ctx context.Context, group string) (all []Generation, err error) {
 	byPlace, err := bk.FilesOf(ctx, []string{group})
+	return bk.generationsIn(byPlace, group), err
+}
+
+// generationsIn selects a group's files, and says when they end.
+func (bk *Manager) generationsIn(byPlace map[string][]backups.Backup, group string) (all []Generation) {
+	isOfOther := func(b backups.Backup) bool { return b.Group != group }
 	living, exists := bk.Catalog.Current().Group(group)
 	for _, place := range slices.Sorted(maps.Keys(byPlace)) {
-		found := generationsOf(place, byPlace[place])
+		found := generationsOf(place, slices.DeleteFunc(slices.Clone(byPlace[place]), isOfOther))
 		for i := range found {
 			g := &found[i]
 			g.Foreign = g.Cluster != bk.clusterDigits()
@@ -42,7 +50,7 @@ func (bk *Manager) Generations(ctx context.Context, group string) (all []Generat
 		}
 		all = append(all, found...)
 	}
-	return all, err
+	return all
 }
 
 // generationsOf gives a log to the last full backup before its time, which is that of its end.
@@ -81,7 +89,7 @@ func (bk *Manager) endOf(group string, from []Generation) (ends time.Time, stays
 			folder, schedule = writing.Folder, writing.When
 		}
 	}
-	ofSingleGroups := g.Place == bk.backups.Place()
+	ofSingleGroups := bk.backups != nil && g.Place == bk.backups.Place()
 	switch {
 	case g.Cluster == "":
 		return ends, "its name has no cluster id"

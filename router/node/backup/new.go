@@ -47,7 +47,13 @@ func New(d Deps) (bk *Manager, err error) {
 		place.MayStage = bk.mayStageBackup
 		bk.backups, err = backups.New(place)
 	}
-	return bk, err
+	if err != nil {
+		return bk, err
+	}
+	if err := bk.notePlace(); err != nil { // a full disk must not keep the node from starting
+		d.Self.Log.Warn("if backup.dir changes before the next start, erasures won't list the present place", "reason", err)
+	}
+	return bk, nil
 }
 
 // Deps has the other parts that this package uses.

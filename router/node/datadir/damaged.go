@@ -68,7 +68,7 @@ func OpenDamaged(dir, name, code string) (f *Dir, kept string, err error) {
 	}
 	kept = filepath.Join(dir, damagedDir, code)
 	if f, err = Peek(dir, name); err == nil {
-		err = f.prepareSalvage(kept)
+		err = errors.Join(f.removeScratch(), f.prepareSalvage(kept))
 	}
 	if f.lock = lock; err != nil {
 		return nil, "", errors.Join(fmt.Errorf("prepare the salvage: %w", err), f.Close())

@@ -65,6 +65,9 @@ func Open(dir, name string) (*Dir, error) {
 	if err := f.loadRuns(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
+	if err := f.removeScratch(); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
 	return f, nil
 }
 

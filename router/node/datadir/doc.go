@@ -2,7 +2,7 @@
 //
 // # Layout
 //
-// S is a shard and R is a replica id.
+// S is a shard and R is a replica id. Each name needs a row in inventory.go, which says what an erasure does with it.
 //
 //	lock                      locked while a node uses the folder
 //	node.json                 the Identity
@@ -10,6 +10,7 @@
 //	runs.json                 the Runs: how far this node and the others have got
 //	damaged/code              what --accept-loss must be, while the folder waits for a salvage
 //	damaged/CODE/             the logs and states as they were before an operator accepted a loss
+//	backup-places.json        the places for backups that the node has had
 //	erased.json               the erasures that this node has done its part of
 //	failover.json             the latest failover that the node has heard of
 //	revoked.crl               the revoked certificates that the node has heard of

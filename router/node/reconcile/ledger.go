@@ -18,6 +18,16 @@ func (rc *Reconciler) ledger() former.Ledger { return *rc.stored.Load() }
 // ListsLogOf reports whether a replica's log is set-aside data, which only an operator may discard.
 func (rc *Reconciler) ListsLogOf(r datadir.ReplicaID) bool { return rc.ledger().ListsLogOf(r) }
 
+// ShardsSetAside returns the shards of the data that is set aside under a group's name. That group may be deleted.
+func (rc *Reconciler) ShardsSetAside(group string) (shards []uint64) {
+	for _, c := range rc.ledger().Copies {
+		if c.Group == group {
+			shards = append(shards, c.Of.Shard)
+		}
+	}
+	return shards
+}
+
 // follow lets the ledger follow a catalog. That must come before any replica is created or wiped by it (basis).
 func (rc *Reconciler) follow(cat *catalog.Catalog) error {
 	news := former.News{View: rc.viewOf(cat), TookOver: rc.tookOver(cat), Rebuilt: rc.catalogRebuilt}

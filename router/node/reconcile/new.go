@@ -3,7 +3,6 @@ package reconcile
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
-	"lockstep/txlog/system"
 )
 
 // Reconciler makes the replicas on this node match the catalog.
@@ -56,7 +54,6 @@ func New(d Deps) (*Reconciler, error) {
 	err := errors.Join(
 		d.Dir.ReadJSON(formersFile, &rc.formers),
 		d.Dir.ReadJSON(ledgerFile, &ledger),
-		system.RemoveAll(filepath.Join(d.Dir.Path, duplicateDir)),
 	)
 	rc.stored.Store(&ledger)
 	rc.catalogRebuilt = ledger.HasLeftOutvoted(rc.systemReplica())

@@ -20,7 +20,7 @@ and say by when. Rows that exist stay as they are, and the group keeps serving.
 
 The erasure waits until the change feed, ids and dropped tables have had their time. That
 takes about 28 hours with the default key_retention. Then each node rewrites its files.
-The setting erase_every repeats it.
+The setting erase_every repeats it. For a deleted group, the nodes clean their files at once.
 
 --status exits with 1 until every node has confirmed. It also lists whatever may still
 have the data, such as messages, backups and forks. No erasure deletes those.`
@@ -75,10 +75,14 @@ func groupErase(a *cli.App) *cobra.Command {
 
 func showErasure(w io.Writer, e *api.Erasure, withNodes bool) error {
 	group := cli.Plain(e.Group)
-	switch e.Status {
-	case api.ErasureNone:
+	switch {
+	case e.Status == api.ErasureNone:
 		fmt.Fprintf(w, "There is no such erasure. To begin one, run: lockstep group erase %s\n", group)
-	case api.ErasureDone:
+	case e.Deleted && e.Status == api.ErasureDone:
+		fmt.Fprintf(w, "The deleted group %s is erased. All nodes had confirmed at %s.\n", group, e.Finished.Format(time.RFC3339))
+	case e.Deleted:
+		fmt.Fprintf(w, "The nodes erase the deleted group %s, by %s.\n", group, e.Due.Format(time.RFC3339))
+	case e.Status == api.ErasureDone:
 		fmt.Fprintf(w, "%s has erased what was deleted up to revision %d. All nodes had confirmed at %s.\n", group, e.Revision, e.Finished.Format(time.RFC3339))
 	default:
 		fmt.Fprintf(w, "%s erases what was deleted up to revision %d, by %s.\n", group, e.Revision, e.Due.Format(time.RFC3339))
@@ -98,7 +102,9 @@ func showErasure(w io.Writer, e *api.Erasure, withNodes bool) error {
 	if e.KeepsIDHashes {
 		fmt.Fprintln(w, "The hashes of committed ids stay, so that none runs twice. The setting used_ids=forget deletes them.")
 	}
-	if !withNodes {
+	if !withNodes && e.Deleted {
+		fmt.Fprintf(w, "To follow it, run: lockstep group erase %s --status\n", group)
+	} else if !withNodes {
 		fmt.Fprintf(w, "To follow it, run: lockstep group erase %s --status --revision %d\n", group, e.Revision)
 	} else if err := showErasingNodes(w, e); err != nil {
 		return err
@@ -135,6 +141,9 @@ func showRemains(w io.Writer, all []api.Remainder) error {
 		}
 		if !r.Until.IsZero() {
 			until = r.Until.Format(time.RFC3339)
+		}
+		if r.Never {
+			until = "never"
 		}
 		t.Add(r.Kind, r.Name, r.Node, count, until, r.Do)
 	}

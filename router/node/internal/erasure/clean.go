@@ -36,6 +36,8 @@ type note struct {
 	AsideLogs []datadir.ReplicaID `json:"aside_logs,omitempty"`
 	// IsLost means that the shard's note was in a damaged file. It may have had AsideLogs.
 	IsLost bool `json:"is_lost,omitempty"`
+	// DeletedGroup names the shard's group if that is deleted. Such a note has only AsideLogs.
+	DeletedGroup string `json:"deleted_group,omitempty"`
 }
 
 // job is this node's part in one erasure.
@@ -47,6 +49,14 @@ type job struct {
 	rewritten *replica.Replica // a retry spares its store
 }
 
+// jobKey names the group of a job. A deleted one has no shard.
+type jobKey struct {
+	group string
+	shard uint64
+}
+
+func (q question) key() jobKey { return jobKey{q.Group, q.Shard} }
+
 // cleaner does one job at a time, because each needs room for a second store.
 type cleaner struct {
 	Deps
@@ -54,14 +64,16 @@ type cleaner struct {
 
 	mu    sync.Mutex
 	notes map[uint64]note // by shard
-	jobs  map[uint64]*job // likewise
+	jobs  map[jobKey]*job
 	queue []*job
+	// ofDeleted has the last mark that this node has cleaned for each deleted group. After a restart, it cleans again if it is asked.
+	ofDeleted map[string]uint64
 	// isDamaged means that notesFile can't be read, and hasn't been replaced yet.
 	isDamaged bool
 }
 
 func newCleaner(d Deps) *cleaner {
-	k := &cleaner{Deps: d, wake: make(chan struct{}, 1), notes: map[uint64]note{}, jobs: map[uint64]*job{}}
+	k := &cleaner{Deps: d, wake: make(chan struct{}, 1), notes: map[uint64]note{}, jobs: map[jobKey]*job{}, ofDeleted: map[string]uint64{}}
 	var stored map[uint64]note
 	if err := d.Dir.ReadJSON(notesFile, &stored); err != nil {
 		d.Self.Log.Warn("this node has lost its notes of erasures: run lockstep group erase for each group that was erased", "reason", err)
@@ -87,11 +99,13 @@ func (k *cleaner) progress(q question) (isDone bool, detail string) {
 	stopped := k.checkStoppedCopies(q, id)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	n, j := k.notes[q.Shard], k.jobs[q.Shard]
+	n, j := k.notes[q.Shard], k.jobs[q.key()]
 	switch {
 	case stopped != nil:
 		return false, stopped.Error()
-	case q.Erasure.ReadyRevision == 0:
+	case q.IsDeleted && k.ofDeleted[q.Group] == q.Erasure.Mark:
+		return true, ""
+	case !q.IsDeleted && q.Erasure.ReadyRevision == 0:
 		return false, ""
 	case n.Mark >= q.Erasure.Mark && (id == 0 || id == n.Replica) && !k.hasRemovedAny(n.AsideLogs):
 		return true, ""
@@ -109,7 +123,13 @@ func (k *cleaner) hasRemovedAny(logs []datadir.ReplicaID) bool {
 func (k *cleaner) hasRemovedSparedLog(q question) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return slices.ContainsFunc(k.shardsOf(q), func(shard uint64) bool { return k.hasRemovedAny(k.notes[shard].AsideLogs) })
+	for shard, n := range k.notes {
+		isOfGroup := n.DeletedGroup == q.Group || slices.Contains(k.shardsOf(q), shard)
+		if isOfGroup && k.hasRemovedAny(n.AsideLogs) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasLostNote reports whether this node can't tell which logs its last cleaning for the group has spared.
@@ -119,8 +139,11 @@ func (k *cleaner) hasLostNote(q question) bool {
 	return k.isDamaged || slices.ContainsFunc(k.shardsOf(q), func(shard uint64) bool { return k.notes[shard].IsLost })
 }
 
-// shardsOf returns the group's shard, and those from before its recoveries.
+// shardsOf returns the group's shard, and those from before its recoveries. A deleted group has none.
 func (k *cleaner) shardsOf(q question) []uint64 {
+	if q.IsDeleted {
+		return nil
+	}
 	shards := []uint64{q.Shard}
 	if g, ok := k.Catalog.Current().Group(q.Group); ok && g.Origin != nil {
 		shards = append(shards, g.Origin.Formers...)
@@ -128,9 +151,14 @@ func (k *cleaner) shardsOf(q question) []uint64 {
 	return shards
 }
 
-// shardsWithForks adds the shards of the group's deleted forks.
+// shardsWithForks adds the shards of the group's deleted forks, and those that are set aside under its name.
 func (k *cleaner) shardsWithForks(q question) []uint64 {
 	shards := k.shardsOf(q)
+	for _, shard := range k.Former.ShardsSetAside(q.Group) {
+		if k.Catalog.Current().Lacks(shard) {
+			shards = append(shards, shard)
+		}
+	}
 	for _, fork := range q.DeletedForks {
 		shards = append(shards, fork.Shard)
 	}
@@ -141,7 +169,7 @@ func (k *cleaner) shardsWithForks(q question) []uint64 {
 func (k *cleaner) order(q question) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	j := k.jobs[q.Shard]
+	j := k.jobs[q.key()]
 	if j != nil && (j.isQueued || time.Since(j.failedAt) < sooner(k.Self, q.Group, retryPause)) {
 		return
 	}
@@ -149,7 +177,7 @@ func (k *cleaner) order(q question) {
 		j = &job{question: q, detail: "it waits for the erasure of another group"}
 	}
 	j.isQueued = true
-	k.jobs[q.Shard], k.queue = j, append(k.queue, j)
+	k.jobs[q.key()], k.queue = j, append(k.queue, j)
 	select {
 	case k.wake <- struct{}{}:
 	default:
@@ -182,7 +210,11 @@ func (k *cleaner) end(j *job, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if err == nil {
-		delete(k.jobs, j.Shard)
+		delete(k.jobs, j.key())
+		if j.IsDeleted {
+			k.Self.Log.Info("this node has erased a deleted group", "group", j.Group)
+			return
+		}
 		k.Self.Log.Info("this node has erased what the group had deleted", "group", j.Group, "revision", j.Erasure.Mark)
 		return
 	}
@@ -222,6 +254,9 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 			return err
 		}
 	}
+	if err := k.discardStaged(j.question); err != nil {
+		return err
+	}
 	if err := k.begin(j, "it cleans the files of its logs"); err != nil {
 		return err
 	}
@@ -243,12 +278,20 @@ func (k *cleaner) clean(ctx context.Context, j *job) error {
 	if now, _ := k.replicaOf(j.question); now != c {
 		return errors.New("its copy has changed meanwhile, so it begins again")
 	}
-	return k.changeNotes(func(notes map[uint64]note) {
-		for _, shard := range k.shardsOf(j.question) {
-			delete(notes, shard)
+	err = k.changeNotes(func(notes map[uint64]note) {
+		maps.DeleteFunc(notes, func(shard uint64, n note) bool {
+			return n.DeletedGroup == j.Group || slices.Contains(k.shardsOf(j.question), shard)
+		})
+		if !j.IsDeleted {
+			notes[j.Shard] = note{Mark: j.Erasure.Mark, Replica: id, AsideLogs: asideLogs}
+		} else if len(asideLogs) > 0 {
+			notes[asideLogs[0].Shard] = note{DeletedGroup: j.Group, AsideLogs: asideLogs}
 		}
-		notes[j.Shard] = note{Mark: j.Erasure.Mark, Replica: id, AsideLogs: asideLogs}
 	})
+	if err == nil && j.IsDeleted {
+		k.ofDeleted[j.Group] = j.Erasure.Mark
+	}
+	return err
 }
 
 func (k *cleaner) cleanCopy(ctx context.Context, j *job, c *replica.Replica) error {
@@ -313,9 +356,9 @@ func (k *cleaner) noteReplica(c *replica.Replica) {
 // changeNotes stores a change before anyone sees it. The caller holds k.mu.
 func (k *cleaner) changeNotes(change func(map[uint64]note)) error {
 	notes, cat := maps.Clone(k.notes), k.Catalog.Current()
-	maps.DeleteFunc(notes, func(shard uint64, _ note) bool {
+	maps.DeleteFunc(notes, func(shard uint64, n note) bool {
 		_, exists := cat.Continuing(shard)
-		return !exists
+		return !exists && n.DeletedGroup == ""
 	})
 	if k.isDamaged {
 		for _, g := range cat.Groups {

@@ -13,6 +13,9 @@
 // working meanwhile. It notes the mark on disk only after all that, so a crash repeats the work. A node that was
 // away simply lacks that note. When all have confirmed, no copy has the data, so neither will any later one.
 //
+// The inventory in package datadir says what happens to each place in a node's folder. Package backup finds the
+// backups, and says when they end (backups.go). The catalog's leader erases deleted groups (deleted.go).
+//
 // # How it meets the rest
 //
 // It covers all tenants, and its status shows no values. A barrier or a paused cluster holds the primary's steps.
@@ -22,5 +25,5 @@
 //
 // It deletes nothing that somebody may still want: messages, backups, forks and set-aside data are only
 // listed (remains.go). They stay on that list when they end, because only a later erasure covers that (places.go).
-// It shortens no retention.
+// It shortens no retention. The one exception is an unsent backup, which the next run replaces.
 package erasure

@@ -33,7 +33,10 @@ type lead struct {
 
 // step takes the next step of a group's erasures, or waits a while.
 func (s *Service) step(c *replica.Replica) error {
-	if c.State.Position().Format < engine.FormatTenants || c == s.Replicas.System() {
+	if c == s.Replicas.System() {
+		return s.stepDeleted(s.Self.Ctx)
+	}
+	if c.State.Position().Format < engine.FormatTenants {
 		process.Sleep(s.Self.Ctx, lookPause)
 		return nil
 	}

@@ -1,46 +1,48 @@
 package erasure
 
 import (
-	"context"
-	"fmt"
-	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
-	"lockstep/engine"
 	"lockstep/router/api"
-	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 )
 
-// clockMargin allows for a backup that was dated by another clock than the erasure.
-const clockMargin = time.Minute
+// mirrorAdvice has its order because ANALYZE leaves the old statistics as dead rows, and doesn't replace those of an empty table.
+const mirrorAdvice = "PostgreSQL keeps deleted values in its statistics, files, WAL and backups: as a superuser, " +
+	"delete the rows of emptied tables from pg_statistic, run ANALYZE and then VACUUM FULL, and let the rest expire"
 
 // elsewhere lists what the catalog knows of the group's data outside of it.
-func elsewhere(cat *catalog.Catalog, group string, f forks) (all []api.Remainder) {
+func elsewhere(cat *catalog.Catalog, q question, f forks) (all []api.Remainder) {
 	for _, name := range f.existing {
 		all = append(all, api.Remainder{
 			Kind: api.RemainsInFork, Name: name,
 			Do: "delete the data there too and erase that group, or delete the group and its backups",
 		})
 	}
+	for _, o := range q.Originals {
+		if o.Exists {
+			all = append(all, api.Remainder{Kind: api.RemainsInOriginal, Name: o.Name, Do: "delete the data there too, and erase that group"})
+		}
+	}
 	for _, t := range cat.Tasks {
-		if t.Group == group && t.Definition != nil && t.Definition.Mirror != nil {
-			all = append(all, api.Remainder{
-				Kind: api.RemainsInMirror, Name: t.Name,
-				Do: "PostgreSQL keeps deleted rows in its files, its WAL and its backups: run VACUUM FULL there, and let the others expire",
-			})
+		if t.Group == q.Group && t.Definition != nil && t.Definition.Mirror != nil {
+			all = append(all, api.Remainder{Kind: api.RemainsInMirror, Name: t.Name, Do: mirrorAdvice})
 		}
 	}
 	return all
 }
 
-// setAside lists this node's folders with earlier states of the group, or of its deleted forks.
+// setAside lists this node's folders with earlier states of the group, or of its deleted forks, namesakes and originals.
 func (s *Service) setAside(q question) (all []api.Remainder) {
 	node := s.Self.Config.Name
-	folders, err := s.Dir.KeptStates(s.cleaner.shardsWithForks(q))
+	shards := s.cleaner.shardsWithForks(q)
+	for _, o := range q.Originals {
+		shards = append(shards, s.Former.ShardsSetAside(o.Name)...)
+	}
+	folders, err := s.Dir.KeptStates(shards)
 	if err != nil {
 		all = append(all, api.Remainder{Kind: api.RemainsSetAside, Node: node, Do: "the data folder can't be listed: " + err.Error()})
 	}
@@ -64,56 +66,19 @@ func (s *Service) setAside(q question) (all []api.Remainder) {
 	return all
 }
 
-// oldBackups lists the places in which this node finds backups from before the erasure, or those of deleted forks.
-func (s *Service) oldBackups(ctx context.Context, q question) (all []api.Remainder) {
-	node := s.Self.Config.Name
-	groups := []string{q.Group}
-	for _, fork := range q.DeletedForks {
-		groups = append(groups, fork.Name)
-	}
-	byPlace, err := s.Backups.FilesOf(ctx, groups)
-	if err != nil {
-		all = append(all, api.Remainder{Kind: api.RemainsInBackups, Node: node, Do: "they can't be listed: " + err.Error()})
-	}
-	for _, place := range slices.Sorted(maps.Keys(byPlace)) {
-		own := filtered(byPlace[place], func(b backups.Backup) bool { return b.Group == q.Group })
-		if count := suspects(own, q.Erasure); count > 0 {
+// unknownFolders lists what this node's data folder has besides its inventory and the place for backups.
+func (s *Service) unknownFolders() (all []api.Remainder) {
+	folders, _ := s.Dir.UnknownFolders() // setAside reports a folder that can't be listed
+	place, _ := filepath.Abs(s.Self.Config.BackupDir)
+	for _, folder := range folders {
+		if path, _ := filepath.Abs(filepath.Join(s.Dir.Path, folder)); path != place {
 			all = append(all, api.Remainder{
-				Kind: api.RemainsInBackups, Name: place, Node: node, Count: count,
-				Do: "they go when newer ones replace them: backup.keep and backup.max_age say when",
+				Kind: api.RemainsInUnknownFolder, Name: folder, Node: s.Self.Config.Name,
+				Do: "no node has made it, so no erasure cleans it: remove it if it is a copy of the node's data",
 			})
-		}
-		for _, fork := range q.DeletedForks {
-			if left := filtered(byPlace[place], fork.owns); len(left) > 0 {
-				all = append(all, api.Remainder{
-					Kind: api.RemainsInForkBackups, Name: place, Node: node, Count: int64(len(left)),
-					Do: fmt.Sprintf("nothing replaces them: remove %s and the other files of %s with the same -s number", left[0].Name, fork.Name),
-				})
-			}
 		}
 	}
 	return all
-}
-
-func filtered(all []backups.Backup, isWanted func(backups.Backup) bool) []backups.Backup {
-	return slices.DeleteFunc(slices.Clone(all), func(b backups.Backup) bool { return !isWanted(b) })
-}
-
-// suspects counts the files before the first full backup of the erased state. The log that leads to it may begin before the mark.
-func suspects(files []backups.Backup, e engine.Erasure) (count int64) {
-	var firstClean time.Time
-	for _, f := range files {
-		isClean := !f.Log && e.ReadyRevision != 0 && f.Time.After(timeOf(e.ReadyMillis).Add(clockMargin))
-		if isClean && (firstClean.IsZero() || f.Time.Before(firstClean)) {
-			firstClean = f.Time
-		}
-	}
-	for _, f := range files {
-		if firstClean.IsZero() || f.Time.Before(firstClean) {
-			count++
-		}
-	}
-	return count
 }
 
 // addNew leaves out the backups that another node has listed, as in a bucket that both use.

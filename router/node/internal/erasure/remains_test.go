@@ -3,12 +3,10 @@ package erasure
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/prose"
 	"lockstep/router/api"
-	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
 )
 
@@ -61,24 +59,6 @@ func TestAnErasureRemembersNoStatement(t *testing.T) {
 	}
 	if got := addPlaces(nil, remembered); len(got) != 1 || got[0].Do == "" {
 		t.Errorf("a run that has ended is listed as %+v", got)
-	}
-}
-
-func TestBackupsAreSuspectUntilAFullOneFollowsTheErasure(t *testing.T) {
-	ready := time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)
-	at := func(hours time.Duration, isLog bool) backups.Backup {
-		return backups.Backup{Time: ready.Add(hours * time.Hour), Log: isLog}
-	}
-	files := []backups.Backup{at(-5, false), at(1, true), at(2, false), at(3, true), at(4, false)}
-	e := engine.Erasure{ReadyRevision: 7, ReadyMillis: ready.UnixMilli()}
-	for _, c := range []struct {
-		files []backups.Backup
-		e     engine.Erasure
-		want  int64
-	}{{files, e, 2}, {files[:2], e, 2}, {files[2:], e, 0}, {files, engine.Erasure{}, 5}} {
-		if got := suspects(c.files, c.e); got != c.want {
-			t.Errorf("%d suspects among %v, want %d", got, c.files, c.want)
-		}
 	}
 }
 

@@ -3,15 +3,17 @@ package erasure
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/engine"
 	"lockstep/router/api"
-	"lockstep/router/backups"
 	"lockstep/router/internal/erasureroutes"
+	"lockstep/router/node/backup"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/internal/subject"
@@ -47,19 +49,22 @@ type Remote interface {
 
 // Backups is implemented by backup.Manager.
 type Backups interface {
-	FilesOf(ctx context.Context, groups []string) (byPlace map[string][]backups.Backup, err error)
+	HoldingsOf(ctx context.Context, groups []string) (backup.Holdings, error)
 }
 
 // FormerCopies is implemented by reconcile.Reconciler.
 type FormerCopies interface {
 	BareLogs() (byShard map[uint64][]datadir.ReplicaID, err error)
 	ListsLogOf(r datadir.ReplicaID) bool
+	ShardsSetAside(group string) []uint64
 }
 
 // Service is this node's part in all erasures.
 type Service struct {
 	Deps
 	cleaner *cleaner
+	// openOfDeleted has the unfinished erasures of deleted groups, as of this node's last step as the catalog's leader.
+	openOfDeleted atomic.Pointer[map[string]catalog.Erasure]
 }
 
 // Subject returns the service's row.
@@ -84,11 +89,15 @@ type question struct {
 	Group   string         `json:"group"`
 	Shard   uint64         `json:"shard"`
 	Erasure engine.Erasure `json:"erasure"`
+	// IsDeleted means that the group no longer exists. Shard is 0 then.
+	IsDeleted bool `json:"is_deleted,omitempty"`
 	// Clean orders the node to do its part. List asks for the places on it that no erasure cleans.
 	Clean bool `json:"clean,omitempty"`
 	List  bool `json:"list,omitempty"`
 	// DeletedForks may have left backups and set-aside data, which count like the group's own.
 	DeletedForks []deletedFork `json:"deleted_forks,omitempty"`
+	// Originals matter only for the list.
+	Originals []original `json:"originals,omitempty"`
 }
 
 type answer struct {
@@ -115,7 +124,7 @@ func (s *Service) answer(ctx context.Context, q question) (a answer) {
 		s.cleaner.order(q)
 	}
 	if q.List {
-		a.Remains = append(s.setAside(q), s.oldBackups(ctx, q)...)
+		a.Remains = slices.Concat(s.setAside(q), s.unknownFolders(), s.oldBackups(ctx, q))
 	}
 	return a
 }
@@ -124,6 +133,10 @@ func (s *Service) answer(ctx context.Context, q question) (a answer) {
 // a recovery doesn't count this node's old copy among the group's former ones, so the node would overlook it.
 func (s *Service) knowsShard(ctx context.Context, q question) bool {
 	knows := func() bool {
+		if q.IsDeleted {
+			all, _ := s.Catalog.Erasures()
+			return all[q.Group].BeganMillis >= q.Erasure.BeganMillis
+		}
 		g, exists := s.Catalog.Current().Group(q.Group)
 		return exists && g.Shard == q.Shard
 	}

@@ -14,6 +14,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/replica"
@@ -59,8 +60,7 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 	case c.State.Compiled() == nil:
 		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: "the group has no schema yet, so it has deleted nothing"}
 	case c.ClusterPaused():
-		const detail = "a restored cluster erases nothing while it is paused: run lockstep cluster resume"
-		return api.Erasure{}, &api.Problem{Code: "invalid", Group: group, Detail: detail}
+		return api.Erasure{}, pausedProblem(group)
 	}
 	op, err := s.beginOperation(ctx, c)
 	if err != nil {
@@ -79,6 +79,10 @@ func (s *Service) Begin(ctx context.Context, group string) (api.Erasure, error) 
 		return api.Erasure{}, afterBeginning(err)
 	}
 	return described, nil
+}
+
+func pausedProblem(group string) *api.Problem {
+	return &api.Problem{Code: "invalid", Group: group, Detail: "a restored cluster erases nothing while it is paused: run lockstep cluster resume"}
 }
 
 // afterBeginning keeps an error from saying that nothing was applied, because the erasure goes on.
@@ -152,13 +156,21 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 	if err != nil {
 		return api.Erasure{}, err
 	}
-	out.Remains = append(out.Remains, elsewhere(cat, c.Group, forks)...)
+	q := question{Group: c.Group, Shard: c.Shard, Erasure: e, DeletedForks: forks.deleted, Originals: originalsOf(cat, c.Group)}
+	out.Remains = append(out.Remains, elsewhere(cat, q, forks)...)
 	out.Remains = addPlaces(out.Remains, places)
 	if !isWhole {
 		const advice = "its catalog may be behind, so the list may lack the newest forks, mirrors and nodes: ask again later"
 		out.Remains = append(out.Remains, api.Remainder{Kind: api.RemainsUnnamed, Node: s.Self.Config.Name, Do: advice})
 	}
-	for i, a := range s.askAll(ctx, cat, question{Group: c.Group, Shard: c.Shard, Erasure: e, List: true, DeletedForks: forks.deleted}) {
+	s.addAnswers(ctx, cat, q, &out)
+	return out, nil
+}
+
+// addAnswers adds what each node says of its part, and the places that it knows.
+func (s *Service) addAnswers(ctx context.Context, cat *catalog.Catalog, q question, out *api.Erasure) {
+	q.List = true
+	for i, a := range s.askAll(ctx, cat, q) {
 		node := api.NodeErasure{Node: cat.Nodes[i].Name, Confirmed: a.Confirmed, Detail: a.Detail}
 		if out.Status == api.ErasureDone { // a later copy was made of a clean one
 			node.Confirmed, node.Detail = true, ""
@@ -168,7 +180,6 @@ func (s *Service) describe(ctx context.Context, c *replica.Replica, revision uin
 		}
 		out.Nodes, out.Remains = append(out.Nodes, node), addNew(out.Remains, a.Remains)
 	}
-	return out, nil
 }
 
 // hasWholeCatalog waits only briefly, because a status is also wanted while the catalog has no majority.
@@ -216,6 +227,14 @@ func (s *Service) overdue() map[string]bool {
 	for _, c := range s.Replicas.All() {
 		if due := replica.Local[lead](c).dueMillis.Load(); due != 0 && c.Log.IsLeader() {
 			late[c.Group] = s.Self.Clock.Now().UnixMilli() > due
+		}
+	}
+	system, ofDeleted := s.Replicas.System(), s.openOfDeleted.Load()
+	if ofDeleted != nil && system != nil && system.Log.IsLeader() {
+		for group, e := range *ofDeleted {
+			if s.Catalog.Current().WasDeleted(group) { // a namesake's primary reports under that name
+				late[group] = s.Self.Clock.Now().After(dueOfDeleted(e))
+			}
 		}
 	}
 	return late
