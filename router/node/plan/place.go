@@ -112,7 +112,8 @@ func (c *Cluster) usage() (replicas, promised map[uint64]int64) {
 	for _, g := range c.Groups {
 		for _, o := range g.Replicas {
 			replicas[o.Node]++
-			if !o.Votes && !o.Witness && !o.Leaving {
+			hasArrived := o.Votes || o.Standby && 2*o.Bytes >= g.Bytes // compactions make sizes differ
+			if !hasArrived && !o.Witness && !o.Leaving {
 				promised[o.Node] += measure.RoomFactor * max(g.Bytes-o.Bytes, 0)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/target"
 )
 
 // Action is what the caller does about a move.
@@ -97,7 +98,10 @@ func Question(c *Cluster, steps []Step, group string) *policy.Input {
 		lost = silent[0]
 	}
 	q := p.plainQuestion(g, lost)
-	return q.PlainInput()
+	if lost == nil {
+		q.Zones = target.AnyZone
+	}
+	return target.Choose(q).Input
 }
 
 // take notes a step for the choices that follow.

@@ -43,6 +43,7 @@ func Choose(q Question) Choice {
 		return c
 	}
 	guarantees := q.Policies
+	q.label = guarantees.SpreadLabel(q.group())
 	for _, p := range guarantees.Policies() {
 		q.Policies = q.Policies.Without(p.Name)
 	}

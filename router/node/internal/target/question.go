@@ -38,6 +38,8 @@ type Question struct {
 	Named string
 	// Overrule makes the nodes that the policy excludes the last choice.
 	Overrule bool
+
+	label string // the label to spread over, once the policies are overruled
 }
 
 // Node is a node of the cluster.

@@ -1,6 +1,10 @@
 package target
 
-import "lockstep/router/api"
+import (
+	"cmp"
+
+	"lockstep/router/api"
+)
 
 // Zones says what a new vote must do for the spread of its group. A zone is one value of the label that the
 // group's policy spreads over.
@@ -23,7 +27,7 @@ type spread struct {
 }
 
 func (q *Question) spread() spread {
-	s := spread{q: q, label: q.Policies.SpreadLabel(q.group()), votes: map[string]int{}}
+	s := spread{q: q, label: cmp.Or(q.label, q.Policies.SpreadLabel(q.group())), votes: map[string]int{}}
 	for i := range q.Nodes {
 		switch n := &q.Nodes[i]; {
 		case n.Name == q.From:
