@@ -2854,6 +2854,7 @@ components:
         heartbeat_retries: {type: integer, format: int64}
         key_retention: {type: string, description: How long the outcomes of client-supplied ids are kept}
         used_ids: {type: string, enum: [keep, forget], description: 'Whether a committed id stays used after its outcome has ended. Answers leave out the default, keep'}
+        quota: {type: string, description: 'The size at which the group refuses what adds data with 409 `group_full`, such as 50GiB, or none. Answers leave out none'}
         timers_per_second: {type: integer, format: int64, description: The most delayed calls and runs of schedules}
         update_windows: {type: array, items: {type: object, additionalProperties: true}}
         file_quota: {type: string, description: 'The most bytes in files and unfinished uploads, such as 100GiB'}
@@ -3677,6 +3678,14 @@ components:
         ends: {type: string, format: date-time, description: 'The earliest expiry'}
         soon: {type: boolean, description: 'It is time to replace it'}
         rejected: {type: string, description: 'Why the node rejects the certificate files that are on its disk now. It keeps using the previous ones.'}
+    Quota:
+      type: object
+      description: "The limit of a group's size, and how much of it the group uses"
+      required: [limit_bytes, used_bytes]
+      properties:
+        limit_bytes: {type: integer, format: int64}
+        used_bytes: {type: integer, format: int64}
+        measuring: {type: boolean, description: '`used_bytes` still lacks the data that is older than the quota'}
     GroupStatus:
       type: object
       description: 'One group as this node sees it.'
@@ -3698,6 +3707,7 @@ components:
         partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}
         schema_change: {$ref: '#/components/schemas/SchemaChange'}
         begins_after: {type: integer, format: int64, description: 'Above the revisions of the deleted groups that had this name'}
+        quota: {$ref: '#/components/schemas/Quota'}
         recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All recoveries, newest first'}
         status: {type: string}
         reason: {type: string}
@@ -3998,6 +4008,7 @@ components:
         partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}
         schema_change: {$ref: '#/components/schemas/SchemaChange'}
         begins_after: {type: integer, format: int64, description: 'Above the revisions of the deleted groups that had this name'}
+        quota: {$ref: '#/components/schemas/Quota'}
         recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All recoveries, newest first'}
         status: {type: string}
         reason: {type: string}
