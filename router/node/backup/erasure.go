@@ -9,14 +9,7 @@ import (
 	"lockstep/router/node/clusterbackup"
 )
 
-// FilesOf returns all backups and logs of some groups that this node can read, also those in backups of the whole cluster.
-func (bk *Manager) FilesOf(ctx context.Context, groups []string) (byPlace map[string][]backups.Backup, err error) {
-	if bk.backups == nil {
-		return nil, nil
-	}
-	return filesByPlace(ctx, bk.backups, groups)
-}
-
+// filesByPlace returns all backups and logs of some groups in a place, also those in backups of the whole cluster.
 func filesByPlace(ctx context.Context, root *backups.Store, groups []string) (byPlace map[string][]backups.Backup, err error) {
 	folders, err := untilDone(ctx, func() ([]clusterbackup.Folder, error) { return clusterbackup.Folders(ctx, root) })
 	places := []*backups.Store{root}

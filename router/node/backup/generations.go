@@ -2,7 +2,6 @@ package backup
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -27,14 +26,7 @@ type Generation struct {
 	Stays string
 }
 
-// Generations returns all backups with a group's name that this node can read, also those of deleted namesakes, of
-// old folders and of other clusters. Those of one place come oldest first. After an error, it returns what it has found.
-func (bk *Manager) Generations(ctx context.Context, group string) (all []Generation, err error) {
-	byPlace, err := bk.FilesOf(ctx, []string{group})
-	return bk.generationsIn(byPlace, group), err
-}
-
-// generationsIn selects a group's files, and says when they end.
+// generationsIn selects the files with a group's name, and says when they end. Those of one place come oldest first.
 func (bk *Manager) generationsIn(byPlace map[string][]backups.Backup, group string) (all []Generation) {
 	isOfOther := func(b backups.Backup) bool { return b.Group != group }
 	living, exists := bk.Catalog.Current().Group(group)

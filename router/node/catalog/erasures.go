@@ -26,8 +26,7 @@ type Erasure struct {
 // WasDeleted reports whether a group has had a name, and none has it now.
 func (c *Catalog) WasDeleted(name string) bool {
 	_, exists := c.Group(name)
-	_, existed := c.reached[name]
-	return existed && !exists
+	return c.HadGroup(name) && !exists
 }
 
 // Erasures returns the erasures of deleted groups by name.
