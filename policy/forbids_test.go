@@ -73,6 +73,18 @@ func TestOnlyAWiderRequireIsLifted(t *testing.T) {
 	}
 }
 
+func TestARequireWithTooManyCasesCountsAsLifted(t *testing.T) {
+	s := newStory(t)
+	const many = "node.labels.a == 'a' && node.labels.b == 'b' && node.labels.c == 'c' && node.labels.d == 'd' && node.labels.e == 'e'"
+	g, set := Group{Name: "g"}, s.set.With(s.copyPolicy(t, "p", "", many, inTheEU))
+	if set.Lifted(set.With(s.copyPolicy(t, "p", "", many)), g, g, nil, noon) == nil {
+		t.Error("the region is no longer required, but nothing is lifted")
+	}
+	if ban := set.Lifted(set.With(s.copyPolicy(t, "p", "hold: 1s,", many, inTheEU)), g, g, nil, noon); ban != nil {
+		t.Errorf("a new hold lifts %v", ban)
+	}
+}
+
 func TestATakeoverIsFoundBeforeItsGroupExists(t *testing.T) {
 	s := newStory(t)
 	set := s.set.With(s.copyPolicy(t, "eu", `groups: "group.labels.home == 'eu'",`, inTheEU))

@@ -18,9 +18,27 @@ func (s *Set) Lifted(next *Set, g, then Group, nodes []Node, now time.Time) *Ban
 	if slices.Equal(before, after) && maps.Equal(g.Labels, then.Labels) {
 		return nil
 	}
-	for _, n := range imaginedNodes(nodes, slices.Concat(before, after), g, then) {
+	tried := imaginedNodes(nodes, slices.Concat(before, after), g, then)
+	for _, n := range tried {
 		if ban := firstBan(before, &g, &n, now); ban != nil && firstBan(after, &then, &n, now) == nil {
 			return ban
+		}
+	}
+	if len(tried)-len(nodes) >= maxImagined { // the search was cut off, and doubt asks for consent
+		return firstChanged(before, after, maps.Equal(g.Labels, then.Labels))
+	}
+	return nil
+}
+
+// firstChanged returns a require on the place of copies that may not mean the same afterwards, or nil.
+func firstChanged(before, after []*Policy, sameLabels bool) *Ban {
+	for _, p := range before {
+		for i, x := range p.require {
+			stays := slices.ContainsFunc(after, func(q *Policy) bool { return slices.Contains(q.Require, p.Require[i]) })
+			readsNewLabels := !sameLabels && x.names("group.labels")
+			if readsPlace(&x.outline) && (!stays || readsNewLabels) {
+				return &Ban{Policy: p.Name, Require: p.Require[i]}
+			}
 		}
 	}
 	return nil
@@ -128,7 +146,8 @@ func imagine(variable string, conditions []*expression, more []string) []imagine
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		without := all
 		for _, text := range slices.Compact(slices.Sorted(slices.Values(values[path]))) {
-			for _, o := range without[:min(len(without), maxImagined-len(all))] {
+			room := max(maxImagined-len(all), 1) // each value is tried at least alone
+			for _, o := range without[:min(len(without), room)] {
 				o.labels = maps.Clone(o.labels)
 				if label := labelOf(path); label != "" {
 					o.labels[label] = text

@@ -9,6 +9,7 @@ import (
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
 )
 
 // misplacement is what is wrong with the places of one group's copies.
@@ -20,14 +21,24 @@ type misplacement struct {
 // misplacements has an element for each of the catalog's groups.
 func (pl *Placer) misplacements(cat *catalog.Catalog) []misplacement {
 	set, nodes, now := pl.PolicySet(), pl.NodesForCopies(cat), pl.Self.Clock.Now().UTC()
+	reports := make([]monitor.NodeReport, len(nodes))
+	for i, row := range cat.Nodes {
+		reports[i], _ = pl.Monitor.CachedReport(row.ID)
+	}
 	all := make([]misplacement, len(cat.Groups))
 	for i, g := range cat.Groups {
 		in := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}}
 		replicas := cat.Replicas(g.Name)
+		var bytes int64
+		for j := range reports {
+			bytes = max(bytes, reports[j].Groups[g.Name].SizeBytes)
+		}
 		for j, n := range nodes {
 			c := policy.Candidate{Node: n}
 			if p, has := cat.Replica(g.Name, cat.Nodes[j].ID); has {
 				c.Partition = lastingPartition(p, replicas)
+			} else if reports[j].DiskLow || !reports[j].Disk.HasRoomFor(bytes) {
+				c.Node.Failures.Barred = "its disk lacks room"
 			}
 			in.Candidates = append(in.Candidates, c)
 		}
@@ -45,15 +56,18 @@ func (pl *Placer) misplacements(cat *catalog.Catalog) []misplacement {
 
 // lastingPartition describes a replica. One that is on its way out still has data, but its vote doesn't count.
 func lastingPartition(p catalog.Replica, all []catalog.Replica) *policy.Partition {
-	isReplaced := slices.ContainsFunc(all, func(other catalog.Replica) bool { return other.Replaces == p.Node })
 	part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
 	switch {
 	case p.Kind == catalog.KindWitness:
 		part.Role = policy.RoleWitness
-	case p.Kind == catalog.KindStandby, p.Leaving, p.Away, isReplaced:
+	case p.Kind == catalog.KindStandby, p.Away, isOnItsWayOut(p, all):
 		part.Role = policy.RoleStandby
 	}
 	return part
+}
+
+func isOnItsWayOut(p catalog.Replica, all []catalog.Replica) bool {
+	return p.Leaving || slices.ContainsFunc(all, func(other catalog.Replica) bool { return other.Replaces == p.Node })
 }
 
 // Troubles names the copies that should move, and the policies that need an edit.
@@ -62,11 +76,16 @@ func (pl *Placer) Troubles(cat *catalog.Catalog) (troubles []api.Trouble) {
 	for i, found := range pl.misplacements(cat) {
 		group := cat.Groups[i].Name
 		for _, m := range found.forbidden {
+			do := fmt.Sprintf("lockstep partition move %s --from %s --to NODE moves it", group, m.Node) + heals
+			row, _ := cat.NodeNamed(m.Node)
+			if p, _ := cat.Replica(group, row.ID); isOnItsWayOut(p, cat.Replicas(group)) {
+				do = "wait, because the copy is on its way out; lockstep partition list " + group + " shows that"
+			}
 			troubles = append(troubles, api.Trouble{
 				Severity: api.Warning, Node: m.Node, Group: group,
 				What:    fmt.Sprintf("%s has a copy of %s, but %s", m.Node, group, m.Ban),
 				Affects: "the group's data is stored where its policy forbids that",
-				Do:      fmt.Sprintf("lockstep partition move %s --from %s --to NODE moves it", group, m.Node) + heals,
+				Do:      do,
 			})
 		}
 		if m := found.crowded; m != nil {

@@ -10,6 +10,8 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/series"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -42,6 +44,9 @@ needs --lifts=allow. "lockstep status" names the copies that must move afterward
 	return a.RequestCommand(c, cli.Request{
 		What: func(args []string) string { return "changing the labels of " + args[0] },
 		Do: func(ctx context.Context, cl *client.Client, args []string) (_ json.RawMessage, err error) {
+			if err := checkSeriesStays(ctx, cl, args[0], change); err != nil {
+				return nil, err
+			}
 			if done, err = cl.ChangeGroupLabels(ctx, args[0], change, option); err != nil {
 				return nil, err
 			}
@@ -62,4 +67,18 @@ needs --lifts=allow. "lockstep status" names the copies that must move afterward
 			return err
 		},
 	})
+}
+
+// checkSeriesStays refuses to change the labels that make a group part of a series, because they say which group has a key.
+func checkSeriesStays(ctx context.Context, cl *client.Client, group string, change map[string]*string) error {
+	_, changesName := change[series.NameLabel]
+	_, changesCount := change[series.CountLabel]
+	if !changesName && !changesCount {
+		return nil
+	}
+	g, err := command.Decode[api.GroupStatus](cl.Group(ctx, group))
+	if s, isMember := series.Of(group, g.Labels); isMember {
+		return fmt.Errorf("%s is part of the series %s, so it keeps the labels %s and %s: leave them out", group, s, series.NameLabel, series.CountLabel)
+	}
+	return err
 }
