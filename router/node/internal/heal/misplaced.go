@@ -11,14 +11,15 @@ import (
 )
 
 // Misplaced returns a group's copies that its policy forbids, or that give a zone the majority needlessly.
-// It is empty for a group whose copies don't move by themselves. It reads only the nodes and kinds of the copies.
+// It is empty for a group whose copies don't move by themselves. Of the copies, it reads only the nodes and kinds.
 func (c *Cluster) Misplaced(g *Group) []policy.Misplaced {
 	if g.Mode == settings.MovesManual {
 		return nil
 	}
 	p := planner{Cluster: c}
 	q := p.plainQuestion(g, nil)
-	return c.Policies.Misplaced(q.PlainInput())
+	q.Zones = target.AnyZone
+	return c.Policies.Misplaced(q.Input())
 }
 
 // mendAll returns a step for each sound group with a misplaced copy. A group that balances gets one only if it begins,
