@@ -28,6 +28,7 @@ func testAForkOrRestoreTouchesNoForbiddenNode(t *testing.T) {
 	eu, us, full := all[0], all[1], all[2]
 	eu.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"], "labels": {"home": "eu"}}`)
 	eu.must("PUT", "/v1/groups/bank/schema", bank.Schema)
+	eu.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	eu.must("PUT", "/v1/policies/home", `{"policy": "home", "task": "copy",
 		"groups": "group.name.startsWith('bank') && 'home' in group.labels", "require": ["node.labels.region == 'eu'"]}`)
 	recording := []byte(eu.must("GET", "/v1/groups/bank/export?from=now", ""))
