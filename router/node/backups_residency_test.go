@@ -1,10 +1,13 @@
 package node_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
+	"lockstep/router/backups"
 	"lockstep/router/node"
 	"lockstep/router/node/datadir"
 	"lockstep/testdata/bank"
@@ -58,6 +61,25 @@ func testAForkOrRestoreTouchesNoForbiddenNode(t *testing.T) {
 	}
 	us.restore("/v1/groups/trial"+fork+"&nodes=n1&overrule_policy=true", nil)
 	wantParts(t, us.must("GET", "/v1/groups/bank-fork", ""), `"home":"eu"`)
+
+	// Nobody knows which labels a deleted group had.
+	bare := []byte(eu.must("GET", "/v1/groups/trial/export?from=now&settings=false", ""))
+	eu.must("DELETE", "/v1/groups/trial", "")
+	_, _, text = us.ask("POST", "/v1/groups/unknown/restore?nodes=n2", "application/vnd.lockstep.recording", bare)
+	wantParts(t, text, "policy_forbids", "the labels of trial are unknown")
+
+	// A backup was staged before the policy came.
+	staged := filepath.Join(us.cfg.Data, "sending", backups.FileName(backups.Owner{}, "bank", time.Now(), 1, 1))
+	if err := errors.Join(os.MkdirAll(filepath.Dir(staged), 0o700), os.WriteFile(staged, recording, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	us.stop()
+	us.start()
+	us.awaitReady()
+	awaits(t, "the staged backup is gone", func() bool {
+		_, err := os.Stat(staged)
+		return os.IsNotExist(err)
+	})
 
 	for _, m := range []*member{us, full} {
 		if _, err := os.Stat(filepath.Join(m.cfg.Data, datadir.RestoresDir)); !os.IsNotExist(err) {

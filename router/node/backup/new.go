@@ -116,6 +116,7 @@ type Exporter interface {
 // Placer is implemented by placer.Placer.
 type Placer interface {
 	Escapes(cat *catalog.Catalog, from, to policy.Group) *policy.Ban
+	PolicySet() *policy.Set
 	MayStore(cat *catalog.Catalog, group string, labels map[string]string, node txlog.NodeID) error
 }
 

@@ -332,9 +332,13 @@ func (bk *Manager) awaitRestored(ctx context.Context, spec *api.RestoreSpec, don
 	return r, nil
 }
 
-// SweepRestores removes the folders of interrupted restores. It first checks against an up-to-date
-// catalog that no group starts from them.
+// SweepRestores removes the folders of interrupted restores, and staged backups that a policy has come to forbid.
 func (bk *Manager) SweepRestores(ctx context.Context) error {
+	return errors.Join(bk.sweepFolders(ctx), bk.discardForbidden())
+}
+
+// sweepFolders first checks against an up-to-date catalog that no group starts from a folder.
+func (bk *Manager) sweepFolders(ctx context.Context) error {
 	dir := filepath.Join(bk.Dir.Path, datadir.RestoresDir)
 	left := func() (found []string, err error) {
 		entries, err := os.ReadDir(dir)

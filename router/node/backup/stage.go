@@ -9,6 +9,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/backups"
 	"lockstep/router/callers"
 	"lockstep/router/node/admin"
 	"lockstep/router/node/catalog"
@@ -113,6 +114,12 @@ func (bk *Manager) checkEscape(cat *catalog.Catalog, s *staging) error {
 	if s.spec.OverrulePolicy {
 		return nil
 	}
+	_, exists := cat.Group(s.order.Original)
+	labelsUnknown := !exists && s.order.Settings == "" && s.order.Original != catalog.SystemGroup
+	if ban := bk.Placer.PolicySet().BindsByLabel(bk.Self.Clock.Now().UTC()); labelsUnknown && ban != nil {
+		return &api.Problem{Code: "policy_forbids", Group: s.spec.Name, Detail: fmt.Sprintf("the labels of %s are unknown, and for groups with some labels, %s: "+
+			"give --overrule-policy, and then use lockstep group label; nothing was made", s.order.Original, ban)}
+	}
 	for _, original := range s.originals(cat) {
 		if ban := bk.Placer.Escapes(cat, original, policy.Group{Name: s.spec.Name, Labels: s.spec.Labels}); ban != nil {
 			return &api.Problem{Code: "policy_forbids", Group: s.spec.Name, Detail: fmt.Sprintf("for the data of %s, %s, but that would not bind %s: "+
@@ -171,6 +178,25 @@ func (bk *Manager) mayStageBackup(group string) bool {
 	}
 	allowed := group == catalog.SystemGroup || bk.Placer.MayStore(cat, group, nil, bk.Self.ID) == nil
 	return allowed && bk.hasRoom(bk.Self.Ctx, bk.sizeOf(cat, group))
+}
+
+// discardForbidden removes the staged backups of groups that this node may no longer store.
+func (bk *Manager) discardForbidden() (err error) {
+	cat := bk.Catalog.Current()
+	for _, dir := range bk.Dir.StagingFolders() {
+		files, unread := backups.Staged(dir)
+		err = errors.Join(err, unread)
+		for _, f := range files {
+			if _, known := cat.Group(f.Group); !known {
+				continue
+			}
+			refusal, refused := errors.AsType[*api.Problem](bk.Placer.MayStore(cat, f.Group, nil, bk.Self.ID))
+			if refused && refusal.Code != "unavailable" { // that is only doubt
+				err = errors.Join(err, f.Discard())
+			}
+		}
+	}
+	return err
 }
 
 // sizeOf returns the largest size that a replica of a group has reported.
