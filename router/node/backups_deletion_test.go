@@ -82,7 +82,9 @@ func testADeletionWithoutItsBackupNeedsConsent(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.must("POST", "/v1/groups/bank/transactions", openNumbered(1))
-	m.refuses("DELETE", "/v1/groups/bank", "", 409, "drops_data", "the writes of bank")
+	if refusal := m.answers("", "DELETE", "/v1/groups/bank", "", 409, "drops_data", "the writes of bank"); strings.Contains(refusal, folder) {
+		t.Errorf("a group's admin learns of the place: %s", refusal)
+	}
 	m.must("POST", "/v1/groups/bank/transactions", openNumbered(2))
 	m.answers("", "DELETE", "/v1/groups/bank?drops=allow", "", 200, `"lost"`)
 }

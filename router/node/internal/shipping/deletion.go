@@ -123,13 +123,17 @@ func (s *Service) holdWrites(ctx context.Context, cat *catalog.Catalog, g catalo
 	r, err := s.Across.Run(ctx, &driver.Transaction{
 		Coordinator: g.Name, ID: id, Fingerprint: fingerprint, Hold: deletionHold, Parts: []driver.Part{{Group: g.Name, Barrier: true}},
 	})
+	status := s.Monitor.GroupStatus(cat, g)
+	lacksSchema := status.Primary != "" && status.SchemaVersion == 0
 	switch {
-	case err != nil && s.Monitor.GroupStatus(cat, g).SchemaVersion == 0: // without a schema it takes no writes
+	case err != nil && lacksSchema: // it takes no writes
 		return nil
 	case err != nil:
 		return fmt.Errorf("its writes can't be held: %w", err)
-	case r.Status != coordinator.Prepared:
+	case r.Failure != nil:
 		return fmt.Errorf("its writes can't be held: %s", r.Failure.Message)
+	case r.Status != coordinator.Prepared:
+		return errors.New("its writes can't be held")
 	}
 	return nil
 }
@@ -168,7 +172,9 @@ func (s *Service) awaitSaved(ctx context.Context, cat *catalog.Catalog, g catalo
 			first = err
 		}
 		if process.Sleep(ctx, writerPoll); ctx.Err() != nil {
-			return errors.New(cmp.Or(r.Error, first.Error()))
+			// The reason may name the place and other groups, which an admin of this group must not see.
+			s.Self.Log.Warn("a group's last writes don't reach the backup", "group", g.Name, "error", cmp.Or(r.Error, first.Error()))
+			return fmt.Errorf("that fails or lags (the log of %s says why)", s.Self.Config.Name)
 		}
 	}
 }

@@ -94,6 +94,8 @@ func (s *Service) PurgeBackup(ctx context.Context, group string) (api.BackupPurg
 
 // awaitPurge also orders it again from a writer that has taken over.
 func (s *Service) awaitPurge(ctx context.Context, group string) (folders []string, err error) {
+	detail := "the purge is not complete yet: repeat it to wait for its end"
+	why := "lockstep status says if the backup fails"
 	for ctx.Err() == nil {
 		var p purgeProgress
 		err = s.askWriter(ctx, remote.Question{Op: opPurge, Document: group}, &p)
@@ -102,12 +104,12 @@ func (s *Service) awaitPurge(ctx context.Context, group string) (folders []strin
 			return nil, &api.Problem{Code: "invalid", Group: group, Detail: "the purge is not complete: " + p.Error}
 		case p.Done:
 			return p.Folders, nil
-		case err != nil:
+		case err != nil && ctx.Err() == nil:
+			why = "the last error was: " + err.Error()
 			process.Sleep(ctx, writerPoll)
 		}
 	}
-	detail := "the purge is not complete yet: repeat it to wait for its end; lockstep status says if the backup fails"
-	return nil, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail}
+	return nil, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; " + why}
 }
 
 func (s *Service) answerPurge(ctx context.Context, q remote.Question) (any, error) {
