@@ -17,7 +17,7 @@ func TestSlowAForkOrRestoreTouchesNoForbiddenNode(t *testing.T) {
 	simulate(t, testAForkOrRestoreTouchesNoForbiddenNode)
 }
 
-// n1 is in the EU and n2 isn't. n3 is in the EU, but its disk is full.
+// n1 is in the EU and n2 isn't. n3 is in the EU, but its disk is below the reserve.
 func testAForkOrRestoreTouchesNoForbiddenNode(t *testing.T) {
 	all := cluster(t, 3, 0, func(cfg *node.Config) {
 		cfg.Labels = map[string]string{"region": "eu"}
@@ -25,7 +25,7 @@ func testAForkOrRestoreTouchesNoForbiddenNode(t *testing.T) {
 		case "n2":
 			cfg.Labels["region"] = "us"
 		case "n3":
-			node.Disk(cfg, func() (free, total uint64) { return 1 << 20, 100 << 30 })
+			node.Disk(cfg, func() (free, total uint64) { return 1 << 30, 100 << 30 })
 		}
 	})
 	eu, us, full := all[0], all[1], all[2]
