@@ -11,13 +11,14 @@ func TestSlowAnOverruledCopyIsAuditedAndMovesAway(t *testing.T) { simulate(t, te
 
 func testAnOverruledCopy(t *testing.T) {
 	n1 := cluster(t, 4, 3)[0]
+	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "manual"}`)
 	n1.must("PUT", "/v1/policies/avoid", `{"policy": "avoid", "task": "copy", "require": ["node.name != 'n4'"]}`)
 	n1.refuses("POST", "/v1/groups", `{"name": "shop", "nodes": ["n4"]}`, 409, "policy_forbids", "--overrule-policy")
 	n1.refuses("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3"}`, 409, "policy_forbids", "the policy avoid refuses node n4")
 
 	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3", "overrule_policy": true}`)
 	awaits(t, "the audit log has the flag", func() bool { return strings.Contains(n1.must("GET", "/v1/audit", ""), "n4 --overrule-policy") })
-	n1.staysOn("n1", "n2", "n4") // its moves are manual
+	n1.staysOn("n1", "n2", "n4")
 
 	n1.must("PUT", "/v1/groups/bank/settings", quickHealing)
 	if m := n1.awaitMove(api.MoveWaiting, "misplaced for less than 5s"); m.From != "n4" || m.To != "n3" || m.Cause != api.CausePolicy {

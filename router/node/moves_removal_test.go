@@ -34,7 +34,7 @@ func testRemovingBesideAFullDisk(t *testing.T) {
 	nodes := cluster(t, 5, 3, func(cfg *node.Config) {
 		node.Disk(cfg, func() (free, total uint64) {
 			if cfg.Name == "n4" {
-				return 1 << 20, 100 << 30
+				return 1 << 30, 100 << 30
 			}
 			return 50 << 30, 100 << 30
 		})

@@ -119,7 +119,7 @@ func testKilledInTheMiddleOfAnAutomaticMove(t *testing.T) {
 	for _, step := range steps {
 		l.through("killed before: "+step, func() {
 			h.at(step)
-			n1.must("PUT", "/v1/policies/avoid", fmt.Sprintf(`{"policy": "avoid", "task": "copy", "require": ["node.name != '%s'"]}`, from))
+			n1.must("PUT", "/v1/policies/avoid?lifts=allow", fmt.Sprintf(`{"policy": "avoid", "task": "copy", "require": ["node.name != '%s'"]}`, from))
 			awaits(t, "a node comes to: "+step, func() bool { return h.first.Load() != nil })
 			victim := nodes[slices.IndexFunc(nodes, func(m *member) bool { return m.cfg.Name == *h.first.Load() })]
 			victim.crash()
@@ -146,7 +146,7 @@ func testAMoveIsCancelled(t *testing.T) {
 		node.Halt(cfg, h.of(cfg.Name))
 		node.Disk(cfg, func() (free, total uint64) {
 			if cfg.Name == "n5" && n5IsFull.Load() {
-				return 1 << 20, 100 << 30
+				return 1 << 30, 100 << 30
 			}
 			return 50 << 30, 100 << 30
 		})
