@@ -11,6 +11,7 @@ import (
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
+	"github.com/lni/vfs"
 )
 
 // openLibraryStore is the library's own log store over Pebble. It is the default, but the library's
@@ -66,7 +67,7 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 	}
 	if f.disk != nil && f.disk.Full() {
 		// On the file system that it recognizes, it allocates its files in advance. That would take all that is left.
-		cfg.Expert.FS = struct{ config.IFS }{cfg.Expert.FS}
+		cfg.Expert.FS = vfs.Wrap(cfg.Expert.FS, noErrors{}) // it accepts no other wrapper
 	}
 	workers := cfg.Expert.Engine.ExecShards
 	s := &logStore{own: workers, disk: f.disk, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}

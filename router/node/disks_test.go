@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -85,8 +86,17 @@ func testAFullDisk(t *testing.T) {
 	awaits(t, "n3 keeps space aside", keepsSpace)
 
 	t.Log("a copy that doesn't fit is refused, leaves nothing behind, and arrives once there is room")
+	reached := n3.Follows("bank").Index
 	n3.stop()
 	store(16)
+	time.Sleep(time.Minute) // of simulated time; so long, a leader keeps its log for a follower
+	for _, m := range nodes[:2] {
+		awaits(t, "the log no longer has what n3 lacks", func() bool {
+			n1.must("POST", "/v1/groups/bank/transactions", `{"steps": []}`)
+			first, err := m.FirstEntry("bank")
+			return err == nil && first > reached+20
+		})
+	}
 	disk.fill(72 << 20) // the reserve is about 45 MiB, and a start may take 18
 	n3.start()
 	hasTrouble("the disk of n3 has no room for its copy of bank")
