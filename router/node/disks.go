@@ -39,7 +39,7 @@ func (n *Node) diskSubject() subject.Subject {
 }
 
 func (n *Node) guardDisk() {
-	const sizeEvery = 10 // rounds; the size takes a moment for each replica
+	const sizeEvery = 2 // rounds; the size takes a moment for each replica
 	meter, log := n.self.Meter, n.self.Log
 	var dataBytes int64
 	var wasFull, failing bool

@@ -19,9 +19,14 @@ func (rs *Set) FlushLoop() {
 		select {
 		case <-tick.C:
 			all := rs.All()
-			states := make([]flusher, len(all))
-			for i, c := range all {
-				states[i] = c.State
+			states := make([]flusher, 0, len(all))
+			for _, c := range all {
+				if c.mayFlush() {
+					states = append(states, c.State)
+				}
+			}
+			if len(states) < len(all) {
+				turns = flushTurns{} // some that wait may have to be left out
 			}
 			turns.poll(states, runtime.GOMAXPROCS(0))
 			rs.shareRows(all)

@@ -91,6 +91,9 @@ func (rs *Set) Drain(ctx context.Context) error {
 func (rs *Set) Flush() error {
 	var errs []error
 	for _, c := range rs.All() {
+		if !c.mayFlush() {
+			continue
+		}
 		// A replica that has left its group closes by itself.
 		if err := c.State.Flush(); err != nil && !process.Closed(c.State.Closed()) {
 			errs = append(errs, err)
