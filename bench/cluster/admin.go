@@ -168,16 +168,23 @@ func Successor(s *client.Status, group string) (string, error) {
 	return "", fmt.Errorf("the group %s has no copy to hand over to", group)
 }
 
-// MakePrimary requests a planned handover.
+// MakePrimary requests a planned handover. It leaves no pin, which would move the primary back during a later
+// measurement, and would stay on a cluster that outlasts the run.
 func (c *Cluster) MakePrimary(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, HandoverTime)
 	defer cancel()
-	_, err := c.client.HandOver(ctx, c.Group, node)
+	h, err := c.client.HandOver(ctx, c.Group, node)
 	if unsupported(err) {
 		return fmt.Errorf("fault handover: %w: the cluster does not support it: %w", ErrFault, err)
 	}
 	if err != nil {
 		return fmt.Errorf("requesting a handover to %s: %w", node, err)
+	}
+	if h.Pinned == "" { // such as before format 10
+		return nil
+	}
+	if _, err := c.client.ReleasePrimary(ctx, c.Group); err != nil {
+		return fmt.Errorf("releasing the primary after a handover to %s: %w", node, err)
 	}
 	return nil
 }

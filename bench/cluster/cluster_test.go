@@ -118,6 +118,24 @@ func TestHandoverIsRefusedWhereItIsUnknown(t *testing.T) {
 	}
 }
 
+func TestAHandoverLeavesNoPin(t *testing.T) {
+	var asked []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked = append(asked, r.Method+" "+r.URL.Path)
+		_, _ = w.Write([]byte(`{"name":"g","primary":"n2","pinned":"n2"}`))
+	}))
+	defer server.Close()
+	cl, err := client.New(client.Config{Servers: []string{server.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	err = (&Cluster{Group: "g", client: cl}).MakePrimary(t.Context(), "n2")
+	if got := strings.Join(asked, ", "); err != nil || got != "POST /v1/groups/g/primary, DELETE /v1/groups/g/primary" {
+		t.Errorf("requested %s, %v", got, err)
+	}
+}
+
 // The check finds copies that differ. It also fails if a copy could not be compared.
 func TestDigestsThatDifferAreFound(t *testing.T) {
 	equal := func() *client.Verification {
