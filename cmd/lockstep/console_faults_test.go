@@ -93,6 +93,7 @@ func (v *viewer) consoleReversal(info dev.Info) {
 	v.open("#/groups/bank")
 	v.press("button[data-do=handover]:not([data-node=n2])")
 	v.sees("dialog .warning", warning)
+	v.sees("dialog code", "lockstep group release bank")
 	v.reaches("dialog button.main", `e.click(); window.progressShown = document.querySelector("progress").checkVisibility()`)
 	v.equals("progressShown", "true")
 	v.sees("dialog .done", " primary")

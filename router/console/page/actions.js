@@ -33,7 +33,8 @@ offer({
       while (dialog.open && warning.isConnected);
     })();
     ask(`Make ${node} primary of ${group}?`, "Hand over", [
-      h("p", null, "Running requests finish first, and new ones wait for a few milliseconds. No request is refused."), warning,
+      h("p", null, "Running requests finish first, and new ones wait for a few milliseconds. No request is refused."),
+      h("p", null, "From format 10 on, the primary is then pinned to this node. To end that, run ", h("code", null, `lockstep group release ${group}`), "."), warning,
     ], async () => {
       const done = await call("POST", path("groups", group, "primary"), { body: { node } });
       await warn(); // scores can depend on which node is primary
