@@ -43,10 +43,10 @@ func (m *Meter) Full() bool { return m.guard.full.Load() }
 // OpenSpare names the file with which the node keeps space aside. On a full disk it frees that space, so call it
 // before the node writes. A meter with a replaced Disk has no such file, because that couldn't change its numbers.
 func (m *Meter) OpenSpare(path string) error {
+	m.checkDisk(0)
 	g := &m.guard
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m.checkDisk(0)
 	if m.replaced {
 		return nil
 	}
@@ -66,46 +66,35 @@ func (m *Meter) OpenSpare(path string) error {
 
 // KeepSpare lets the spare file grow for a node with so much data, as far as the disk has room. Call it regularly.
 func (m *Meter) KeepSpare(dataBytes int64) error {
-	g := &m.guard
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	free, floor := m.checkDisk(0)
-	if g.path == "" || m.Full() {
-		return nil
+	for {
+		free, floor := m.checkDisk(0)
+		if m.Full() {
+			return nil
+		}
+		wanted := min(max(dataBytes/spareLeast*spareLeast, spareLeast), spareMost, floor)
+		grew, err := m.guard.grow(wanted, free-floor)
+		if !grew {
+			return err
+		}
 	}
-	g.halved = false
-	wanted := min(max(dataBytes/spareLeast*spareLeast, spareLeast), spareMost, floor, g.spare+free-floor)
-	if wanted <= g.spare {
-		return nil
-	}
-	f, err := os.OpenFile(g.path, os.O_WRONLY|os.O_CREATE, 0o640)
-	if err == nil {
-		err = errors.Join(system.Allocate(f, g.spare, wanted), f.Close())
-	}
-	if err != nil {
-		return fmt.Errorf("keep %d bytes aside for a full disk: %w", wanted, err)
-	}
-	g.spare = wanted
-	return nil
 }
 
 // BeforeWrite makes room for a write whose failure would stop the node. It asks the disk, which takes microseconds.
-func (m *Meter) BeforeWrite(bytes int64) {
-	m.guard.mu.Lock()
-	defer m.guard.mu.Unlock()
-	m.checkDisk(bytes)
-}
+func (m *Meter) BeforeWrite(bytes int64) { m.checkDisk(bytes) }
 
-// MakeRoom is called after a write has found no space.
+// MakeRoom frees half of the spare file, once. Another program may take that too.
 func (m *Meter) MakeRoom() {
-	m.guard.mu.Lock()
-	defer m.guard.mu.Unlock()
-	m.guard.halve()
+	g := &m.guard
+	g.full.Store(true)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.halved && g.spare > 0 {
+		g.halved = g.shrink(g.spare/2) == nil // otherwise the write fails, and reports the disk's trouble
+	}
 }
 
-// checkDisk notes whether the disk is full. The caller holds the guard's mutex.
+// checkDisk notes whether the disk is full. It takes the mutex only when nothing is left, because every write of a log waits for it.
 func (m *Meter) checkDisk(writing int64) (free, floor int64) {
-	g := &m.guard
 	available, total, err := m.disk(context.Background(), m.dir)
 	if err != nil || total == 0 {
 		return 0, 0
@@ -113,21 +102,33 @@ func (m *Meter) checkDisk(writing int64) (free, floor int64) {
 	free, floor = int64(min(available, 1<<62)), m.floorOf(total)
 	switch {
 	case free < writing+lastBytes:
-		g.halve()
+		m.MakeRoom()
 	case free < floor:
-		g.full.Store(true)
+		m.guard.full.Store(true)
 	case free > 2*floor: // the spare file is at most one floor, so freeing it never ends the state
-		g.full.Store(false)
+		m.guard.full.Store(false)
 	}
 	return free, floor
 }
 
-// halve frees half of the spare file, once. Another program may take that too.
-func (g *guard) halve() {
-	g.full.Store(true)
-	if !g.halved && g.spare > 0 {
-		g.halved = g.shrink(g.spare/2) == nil // otherwise the write fails, and reports the disk's trouble
+// grow takes one step towards a size. Steps are small, because some file systems must write the bytes.
+func (g *guard) grow(wanted, room int64) (grew bool, err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.halved = false
+	size := min(wanted, g.spare+spareLeast, g.spare+room)
+	if g.path == "" || size <= g.spare {
+		return false, nil
 	}
+	f, err := os.OpenFile(g.path, os.O_WRONLY|os.O_CREATE, 0o640)
+	if err == nil {
+		err = errors.Join(system.Allocate(f, g.spare, size), f.Close())
+	}
+	if err != nil {
+		return false, fmt.Errorf("keep %d bytes aside for a full disk: %w", size, err)
+	}
+	g.spare = size
+	return true, nil
 }
 
 func (g *guard) shrink(size int64) error {

@@ -10,6 +10,7 @@ import (
 	"lockstep/policy/supervision"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/measure"
 	"lockstep/txlog"
 )
 
@@ -103,27 +104,36 @@ func (mon *Monitor) Refuses(group string) *api.Problem {
 
 // LowDisks returns the nodes of a group whose disks are nearly full. few means that no majority of
 // the voting replicas has room. The system group is exempt.
+//
+// A full disk takes no entries, so beside one a silent node counts as having no room. Writes would only time out otherwise.
 func (mon *Monitor) LowDisks(cat *catalog.Catalog, group string) (names []string, few bool) {
 	if group == catalog.SystemGroup {
 		return nil, false
 	}
-	all := 0
+	all, silent, anyFull := 0, 0, false
 	for _, p := range cat.VotingReplicas(group) {
 		if p.Leaving {
 			continue
 		}
 		all++
-		low := false
+		var disk measure.Sample
 		if p.Node == mon.Self.ID {
-			low = mon.Self.Meter.Sample().DiskLow
+			disk = mon.Self.Meter.Sample()
 		} else if r, ok := mon.PeerReport(p.Node); ok {
-			low = r.DiskLow
+			disk = r.Sample
+		} else {
+			silent++
 		}
-		if low {
+		anyFull = anyFull || disk.DiskFull
+		if disk.DiskLow {
 			names = append(names, cat.NodeName(p.Node))
 		}
 	}
-	return names, 2*(all-len(names)) <= all && len(names) > 0
+	withRoom := all - len(names)
+	if anyFull {
+		withRoom -= silent
+	}
+	return names, 2*withRoom <= all && len(names) > 0
 }
 
 // GroupStatus derives a group's status from the reports of its replicas.

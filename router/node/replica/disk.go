@@ -13,6 +13,9 @@ import (
 // refusalShown outlasts the pause between two attempts to send a state.
 const refusalShown = 15 * time.Second
 
+// catalogBytes of a full disk are for the catalog alone.
+const catalogBytes = 32 << 20
+
 // diskGuard implements txlog.Disk. The catalog may use the disk to its end, because removing a copy needs it.
 type diskGuard struct {
 	*measure.Meter
@@ -31,9 +34,13 @@ func (d diskGuard) replicaOf(shard uint64) *Replica {
 }
 
 // TakesEntries also passes a group whose writes have stopped. Its few entries may need this node for their majority.
+// But a replica that is far behind must not take the last bytes.
 func (d diskGuard) TakesEntries(shard uint64) bool {
+	if catalog.IsSystem(shard) {
+		return true
+	}
 	c := d.replicaOf(shard)
-	return catalog.IsSystem(shard) || c != nil && c.WaitsForDisks()
+	return c != nil && c.WaitsForDisks() && d.Holds(d.set.Self.Ctx, catalogBytes)
 }
 
 func (d diskGuard) LoadsState(shard uint64) bool { return catalog.IsSystem(shard) }

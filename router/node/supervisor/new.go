@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"lockstep/engine"
@@ -23,6 +24,8 @@ type Supervisor struct {
 	Deps
 
 	wake chan struct{} // wakes Run
+
+	measuring atomic.Bool // the size of one group at a time
 }
 
 // New returns the node's Supervisor.

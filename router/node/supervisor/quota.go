@@ -11,19 +11,22 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// Measuring reads all of a group's data. The pause after it is a multiple of its duration. A full group gets
-// the shorter one, because a purge may have made room that only a measurement finds.
+// Measuring reads all of a group's data. The pause after it is a multiple of its duration. It shrinks as
+// the group fills, because a purge may have made room that only a measurement finds.
 const (
 	measureTimeout   = 24 * time.Hour
 	measurePauseMin  = time.Second
 	measurePause     = 1000
+	measurePauseNear = 100
 	measurePauseFull = 10
+	// measureByteTime estimates a measurement that another primary has made.
+	measureByteTime = 10 * time.Nanosecond
 )
 
 // quotaJobs is the primary's work for a group's quota.
 type quotaJobs struct {
-	setting, measuring atomic.Bool
-	last               atomic.Pointer[measurement]
+	setting atomic.Bool
+	last    atomic.Pointer[measurement]
 }
 
 type measurement struct {
@@ -41,6 +44,9 @@ func (sup *Supervisor) propagateQuota(c *replica.Replica) {
 		return
 	}
 	jobs := replica.Local[quotaJobs](c)
+	if jobs.last.Load() == nil && has.Quota.Measured { // a new primary has better things to do
+		jobs.last.Store(&measurement{of: has, ended: time.Now(), took: time.Duration(has.Quota.Size) * measureByteTime})
+	}
 	switch limit := row.Settings().Quota; {
 	case limit != has.Quota.Limit:
 		sup.startJob(&jobs.setting, timing.AssignWait, func(ctx context.Context) {
@@ -51,7 +57,7 @@ func (sup *Supervisor) propagateQuota(c *replica.Replica) {
 			sup.Reassess() // the measurement follows at once
 		})
 	case limit > 0 && jobs.last.Load().isOutdated(has):
-		sup.startJob(&jobs.measuring, measureTimeout, func(ctx context.Context) {
+		sup.startJob(&sup.measuring, measureTimeout, func(ctx context.Context) {
 			began := time.Now()
 			took, err := correctSize(ctx, c)
 			if err != nil {
@@ -74,6 +80,8 @@ func (m *measurement) isOutdated(now engine.Position) bool {
 		return false
 	case m.failed || now.Quota.Full():
 		factor = measurePauseFull
+	case now.Quota.Size > now.Quota.Limit/4*3:
+		factor = measurePauseNear
 	}
 	return time.Since(m.ended) > max(measurePauseMin, factor*m.took)
 }

@@ -115,12 +115,18 @@ func (l *loop) step() error {
 	return err
 }
 
+// fullPerSecond limits a group that has reached its quota. Each call that waits for room is tried through the log again and again.
+const fullPerSecond = 100
+
 func (l *loop) readPerSecond() int {
 	if cat := l.catalog.Current(); cat != l.settingsFrom {
 		if row, ok := cat.Group(l.replica.Group); ok {
 			l.perSecond = row.Settings().TimersPerSecond
 		}
 		l.settingsFrom = cat
+	}
+	if l.replica.State.Position().Quota.Full() {
+		return min(l.perSecond, fullPerSecond)
 	}
 	return l.perSecond
 }

@@ -29,7 +29,7 @@ func (ver *Verifier) WatchReplicas() {
 }
 
 // noteDisks blocks a group's writes while no majority of its replicas has disk space. Until then
-// writes continue, and a node with a full disk stops like any failed node. The catalog is never
+// writes continue, and a replica on a full disk falls behind. The catalog is never
 // blocked, because moving a replica may be the way to free space.
 func (ver *Verifier) noteDisks(cat *catalog.Catalog, c *replica.Replica) {
 	low, few := ver.Monitor.LowDisks(cat, c.Group)
