@@ -22,8 +22,11 @@ func (w *Writer) Urged() <-chan struct{} { return w.urged }
 // AwaitSaved waits until a stored point has a group's log up to a revision. Somebody else must take the rounds.
 func (w *Writer) AwaitSaved(ctx context.Context, group string, shard, revision uint64) error {
 	look, cancel := context.WithTimeout(ctx, lookWait)
-	_, _ = w.lookAtAll(look) // once the group is gone, nothing can replace a lost file
-	cancel()
+	defer cancel()
+	// The round of an idle cluster doesn't touch the place. Once the group is gone, nothing can replace a lost file.
+	if _, err := w.lookAtAll(look); err != nil && look.Err() == nil {
+		return err
+	}
 	return w.awaitPoint(ctx, group, func(c *chain) bool {
 		share, _ := w.last.Group(group)
 		return c != nil && !c.broken && c.inPoint != nil && share.Shard == shard && share.Saved.Revision >= revision

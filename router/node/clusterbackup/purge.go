@@ -146,7 +146,7 @@ func (w *Writer) purgeFolder(ctx context.Context, folder *backups.Store, floor f
 		var logs, states []string
 		packs := map[string]bool{}
 		for of, files := range set.files {
-			files = slices.DeleteFunc(slices.Clone(files), func(f file) bool { return !floor.purges(f) })
+			files = slices.DeleteFunc(slices.Clone(files), func(f file) bool { return !floor.purges(f) && !w.isSpareState(f, floor(of)) })
 			if len(files) == 0 {
 				continue
 			}
@@ -179,6 +179,16 @@ func (w *Writer) purgeFolder(ctx context.Context, folder *backups.Store, floor f
 		return found, cmp.Or(w.remove(ctx, states), set.unreadPack())
 	}
 	return found, fmt.Errorf("purged logs keep coming back to %s: stop any other writer of that folder, and try again", folder.Place())
+}
+
+// isSpareState reports whether a file is an earlier state at the floor. An idle group's fresh one has the same index.
+func (w *Writer) isSpareState(f file, floor uint64) bool {
+	if f.Log || f.to != floor {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !w.kept().has(f.Name)
 }
 
 func (w *Writer) time() time.Time {

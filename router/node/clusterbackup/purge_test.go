@@ -79,6 +79,8 @@ func sharingPacks(t *testing.T) (f *fake, w *Writer, middle time.Time) {
 func TestAPurgeLeavesALivingGroupOnlyAFreshState(t *testing.T) {
 	f, w, middle := sharingPacks(t)
 	f.purge(w, "tenant")
+	f.pass(time.Second)
+	f.purge(w, "tenant")       // its second state has the same index
 	for range mergeFiles + 1 { // a merge must bring nothing back
 		f.write("other")
 		f.round(w)
@@ -218,4 +220,17 @@ func TestWhenALivingGroupsStateEnds(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
 	}
+}
+
+func TestAnIdleGroupIsNotSavedInAPlaceThatFails(t *testing.T) {
+	f, w, _ := sharingPacks(t)
+	if err := errors.Join(os.RemoveAll(w.Place()), os.WriteFile(w.Place(), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	f.during(w, func() error {
+		if w.AwaitSaved(t.Context(), "tenant", f.logs["tenant"].shard, 5) == nil {
+			return errors.New("it passes for saved")
+		}
+		return nil
+	})
 }
