@@ -9,3 +9,8 @@ priority: 1
 count: 2
 schedule: "0 3 * * *"
 enabled: true
+---
+policy: apart
+task: copy
+spread: host
+future_labels: [host]
