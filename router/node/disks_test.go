@@ -89,7 +89,8 @@ func testAFullDisk(t *testing.T) {
 	reached := n3.Follows("bank").Index
 	n3.stop()
 	store(16)
-	time.Sleep(time.Minute) // of simulated time; so long, a leader keeps its log for a follower
+	stored := time.Now()
+	awaits(t, "the leader no longer keeps its log for n3", func() bool { return time.Since(stored) > time.Minute })
 	for _, m := range nodes[:2] {
 		awaits(t, "the log no longer has what n3 lacks", func() bool {
 			n1.must("POST", "/v1/groups/bank/transactions", `{"steps": []}`)

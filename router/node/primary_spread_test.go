@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -26,7 +25,6 @@ func testPrimariesSpreadAndPinsHold(t *testing.T) {
 	}
 	awaitSpread := func() {
 		t.Helper()
-		time.Sleep(30 * time.Second) // simulated; nothing moves before
 		awaits(t, "each node leads one group", func() bool {
 			leaders := map[string]bool{}
 			for _, name := range groups {
