@@ -27,7 +27,7 @@ type GroupLabels struct {
 
 // ChangeGroupLabels sets labels of a group, and removes those whose value is nil. It needs an admin of the whole cluster.
 func (c *Client) ChangeGroupLabels(ctx context.Context, group string, labels map[string]*string, o LabelOptions) (*GroupLabels, error) {
-	body, err := json.Marshal(map[string]any{"labels": labels})
+	body, err := Marshal(map[string]any{"labels": labels})
 	if err != nil {
 		return nil, err
 	}
