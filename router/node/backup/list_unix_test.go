@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 )
@@ -24,10 +25,11 @@ func (emptyCatalog) Current() *catalog.Catalog { return &catalog.Catalog{} }
 func TestAListEndsAlthoughItsShareHangs(t *testing.T) {
 	self := &process.Process{}
 	self.Config.BackupDir = t.TempDir()
-	bk, err := New(Deps{Self: self, Catalog: emptyCatalog{}})
+	place, err := backups.New(backups.Config{Place: self.Config.BackupDir})
 	if err != nil {
 		t.Fatal(err)
 	}
+	bk := &Manager{Deps: Deps{Self: self, Catalog: emptyCatalog{}}, backups: place}
 	point := filepath.Join(self.Config.BackupDir, "point-001769860800004-20260131T120000.004Z.txt")
 	if err := syscall.Mkfifo(point, 0o600); err != nil {
 		t.Fatal(err)
