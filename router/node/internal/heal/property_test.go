@@ -55,7 +55,8 @@ func TestTheInvariantsHoldAndMovesEnd(t *testing.T) {
 			moves[m.Cause]++
 		}
 	}
-	if min(moves[api.CauseHeal], moves[api.CausePolicy], moves[api.CauseBalance], removals[api.MoveNext], removals[api.MoveBlocked]) < *seeds {
+	hasFewMends := moves[api.CausePolicy] < *seeds/2 // only histories with several zones or a require have any
+	if hasFewMends || min(moves[api.CauseHeal], moves[api.CauseBalance], removals[api.MoveNext], removals[api.MoveBlocked]) < *seeds {
 		t.Errorf("the histories prove little: %v, and the removals %v", moves, removals)
 	}
 }
