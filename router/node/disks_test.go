@@ -88,7 +88,7 @@ func testAFullDisk(t *testing.T) {
 	t.Log("a copy that doesn't fit is refused, leaves nothing behind, and arrives once there is room")
 	reached := n3.Follows("bank").Index
 	n3.stop()
-	store(16)
+	store(24)
 	stored := time.Now()
 	awaits(t, "the leader no longer keeps its log for n3", func() bool { return time.Since(stored) > time.Minute })
 	for _, m := range nodes[:2] {
@@ -98,7 +98,7 @@ func testAFullDisk(t *testing.T) {
 			return err == nil && first > reached+20
 		})
 	}
-	disk.fill(72 << 20) // the reserve is about 45 MiB, and a start may take 18
+	disk.fill(60 << 20) // the reserve is 45 MiB, so the first pieces fit
 	n3.start()
 	hasTrouble("the disk of n3 has no room for its copy of bank")
 	awaits(t, "the pieces that have arrived are gone", func() bool {
@@ -116,7 +116,7 @@ func testAFullDisk(t *testing.T) {
 	disk.fill(0)
 	hasTrouble("the copies on n3 take no more data")
 	n1.until("another node leads", func(g api.GroupStatus) bool { return g.Primary != "" && g.Primary != "n3" })
-	store(16)
+	store(12) // more than the node has freed
 
 	t.Log("the node starts again on a disk without a free byte, and gives up its copy")
 	n3.stop()
