@@ -53,6 +53,8 @@ func testAForgottenNodeTakesNobodysPlace(t *testing.T) {
 	n3.start()
 	n3.answerHas("", "/v1/groups/system/recover", `"token"`)
 	n3.recoverCatalog()
+	// For a moment the status still has the former voters. The namesake would then get a vote, and take the majority with it.
+	n3.untilStatus("n3 alone votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 1 })
 	each([]*member{n1, n2}, (*member).start)
 	n3.untilStatus("three nodes vote", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 })
 	namesake := newMember(t, "n4", n3.cfg.Raft)
