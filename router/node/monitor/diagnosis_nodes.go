@@ -27,6 +27,9 @@ func clockTroubles(s *api.ClusterStatus) (out []api.Trouble) {
 			off = append(off, n)
 		}
 	}
+	if len(known) < 2 { // a single clock is off only for a moment after it has jumped
+		off = nil
+	}
 	affects := "times in its log and its metrics are wrong; the group's time, tokens and schedules use the other nodes' clocks"
 	for _, n := range off {
 		t := api.Trouble{Severity: api.Warning, Node: n.Name, Affects: affects, Do: setClock}
