@@ -127,7 +127,7 @@ storm-check: build
 rollout-kills:
 	go test ./bench/trial -count=1 -run TestSlowARolloutSurvivesKills -kills -v -timeout 1h
 
-# Plant a bug for each chaos check, five for the two worlds, three for the accidents, and seven for the simulation.
+# Plant a bug for each chaos check, five for the two worlds, three for the accidents, and ten for the simulation.
 # Each must be found. Takes minutes.
 planted:
 	go test ./bench -count=1 -run TestEachCheckFindsItsBug -planted -v -timeout 1h

@@ -26,13 +26,16 @@ var groups = []string{"left", "right"}
 type layout struct {
 	Sites        []string // the first one is active at the beginning
 	NodesPerSite int
+	// Residency adds a machine abroad to each site, and a policy that keeps the groups off it.
+	Residency bool
 	// SnapshotEntries is low in most lives, so that returning nodes are sent whole states. 0 is the default.
 	SnapshotEntries uint64
 	Moves           string  // the groups' setting, with a short heal_after; empty: the defaults
 	CPU             float64 // what all nodes report; busy ones heal one group at a time
 }
 
-func drawLayout(d dice) layout {
+// drawLayout ignores withResidency if the only wanted episode needs the opposite.
+func drawLayout(d dice, withResidency bool) layout {
 	all := []layout{
 		{Sites: []string{"east"}, NodesPerSite: 3},
 		{Sites: []string{"east"}, NodesPerSite: 3},
@@ -50,7 +53,17 @@ func drawLayout(d dice) layout {
 		layout{Sites: []string{"east"}, NodesPerSite: 5, Moves: settings.MovesHeal},
 		layout{Sites: []string{"east", "west"}, NodesPerSite: 4, Moves: settings.MovesHeal},
 	)
-	drawn := pick(d, filter(all, func(y layout) bool { return len(y.episodes()) > 0 }))
+	for _, y := range slices.Clone(all) {
+		if isSmall := len(y.Sites)*y.NodesPerSite <= 6; isSmall {
+			y.Residency = true
+			all = append(all, y)
+		}
+	}
+	all = filter(all, func(y layout) bool { return len(y.episodes()) > 0 })
+	if wanted := filter(all, func(y layout) bool { return y.Residency == withResidency }); len(wanted) > 0 {
+		all = wanted
+	}
+	drawn := pick(d, all)
 	drawn.SnapshotEntries = pick(d, []uint64{0, 30, 200})
 	drawn.CPU = pick(d, []float64{0.2, 0.2, 0.95})
 	return drawn
@@ -62,7 +75,10 @@ func (y layout) hasStandby() bool { return len(y.Sites) > 1 }
 func (l *life) found() {
 	for _, site := range l.layout.Sites {
 		for range l.layout.NodesPerSite {
-			l.addMachine(site)
+			l.addMachine(site, homeRegion)
+		}
+		if l.layout.Residency {
+			l.addMachine(site, abroadRegion)
 		}
 	}
 	l.operator.until("the new cluster is complete", l.operator.everyStatus(l.hasAllNodes))
@@ -72,13 +88,13 @@ func (l *life) found() {
 }
 
 // addMachine starts a new node. It founds a cluster if no other is in service.
-func (l *life) addMachine(site string) *machine {
-	m := &machine{life: l, name: fmt.Sprint("n", len(l.machines)+1), site: site, address: l.network.NewMachine(), cfg: node.Defaults()}
+func (l *life) addMachine(site, region string) *machine {
+	m := &machine{life: l, name: fmt.Sprint("n", len(l.machines)+1), site: site, region: region, address: l.network.NewMachine(), cfg: node.Defaults()}
 	m.cfg.Name = m.name
 	m.cfg.Data = l.t.TempDir()
 	m.cfg.HTTP = m.http()
 	m.cfg.Raft = m.raft()
-	m.cfg.Labels = map[string]string{"site": site}
+	m.cfg.Labels = map[string]string{"site": site, "region": region}
 	m.cfg.Join = l.raftAddressesBesides(m)
 	m.cfg.Bootstrap = len(m.cfg.Join) == 0
 	m.cfg.BackupCluster = config.Continuous
@@ -86,7 +102,7 @@ func (l *life) addMachine(site string) *machine {
 	m.cfg.MemTableBytes = 8 << 20 // clearing larger ones would be most of the work of a start
 	m.cfg.Overrides.SnapshotEntries = l.layout.SnapshotEntries
 	m.cfg.Overrides.TickSpeed = l.eraser.speed
-	m.cfg.Overrides.Disk = func(context.Context, string) (free, total uint64, err error) { return 50 << 30, 100 << 30, nil }
+	m.cfg.Overrides.Disk = m.disk
 	m.cfg.Overrides.CPU = func() float64 { return l.layout.CPU }
 	for _, other := range l.machines {
 		if other.site != site {
@@ -99,8 +115,11 @@ func (l *life) addMachine(site string) *machine {
 }
 
 func (l *life) createGroups() {
+	if l.layout.Residency {
+		l.operator.applyResidency()
+	}
 	for _, group := range groups {
-		l.operator.insist(fmt.Sprintf("group create %s --copies %d", group, copiesPerGroup))
+		l.operator.createGroup(group)
 		if l.layout.Moves != "" {
 			l.operator.insist(fmt.Sprintf("group settings %s moves=%s heal_after=%s", group, l.layout.Moves, healAfter))
 		}
@@ -114,8 +133,20 @@ func (l *life) createGroups() {
 			_, err := c.Topic(group, topic).Consumer(consumer).Put(ctx, client.ConsumerConfig{Lease: lease, Attempts: 1000})
 			return err
 		}))
+		if l.layout.Residency {
+			l.eraser.plantResident(group)
+		}
 	}
 	l.operator.heal()
+}
+
+func (o *operator) putSchema(group string) {
+	o.until(group+" has its schema", func() error {
+		return o.request(func(ctx context.Context, c *client.Client) error {
+			_, err := c.PutSchema(ctx, group, []byte(schema), client.SchemaOptions{})
+			return err
+		})
+	})
 }
 
 func (l *life) machinesThatAre(f fate) []*machine {
@@ -126,6 +157,9 @@ func (l *life) machinesIn(site string) []*machine {
 	return filter(l.machinesThatAre(inService), func(m *machine) bool { return m.site == site })
 }
 
+// homesIn returns the machines of a site that may have copies.
+func (l *life) homesIn(site string) []*machine { return filter(l.machinesIn(site), isAtHome) }
+
 func (l *life) machinesBesides(some ...*machine) []*machine {
 	return filter(l.machinesThatAre(inService), func(m *machine) bool { return !slices.Contains(some, m) })
 }
@@ -135,7 +169,7 @@ func (l *life) machine(name string) *machine {
 	own, _, isReplaced := strings.Cut(name, "-lost-")
 	m := l.machines[slices.IndexFunc(l.machines, func(m *machine) bool { return m.name == own })]
 	if isReplaced {
-		return &machine{life: l, name: name, site: m.site, fate: destroyed}
+		return &machine{life: l, name: name, site: m.site, region: m.region, fate: destroyed}
 	}
 	return m
 }
@@ -178,9 +212,9 @@ func copiesOf(s *api.ClusterStatus, group string) []api.PartitionStatus {
 	return nil
 }
 
-// freeMachines returns those of a site that have no copy of a group.
+// freeMachines returns those of a site that could get a copy of a group.
 func (l *life) freeMachines(s *api.ClusterStatus, group, site string) []*machine {
-	return filter(l.machinesIn(site), func(m *machine) bool {
+	return filter(l.homesIn(site), func(m *machine) bool {
 		return !slices.ContainsFunc(copiesOf(s, group), func(p api.PartitionStatus) bool { return p.Node == m.name })
 	})
 }

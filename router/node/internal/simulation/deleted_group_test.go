@@ -1,12 +1,9 @@
 package simulation
 
 import (
-	"context"
 	"crypto/rand"
 	"fmt"
 	"slices"
-
-	"lockstep/router/client"
 )
 
 // doomedGroup lives for one episode. Its data must go with the next erasure of another group.
@@ -21,12 +18,7 @@ func (e *eraser) createDoomedGroup(during episode) (remove func()) {
 		return func() {}
 	}
 	e.insist(fmt.Sprintf("group create %s --copies %d", doomedGroup, copiesPerGroup))
-	e.until("the doomed group has its schema", func() error {
-		return e.request(func(ctx context.Context, c *client.Client) error {
-			_, err := c.PutSchema(ctx, doomedGroup, []byte(schema), client.SchemaOptions{})
-			return err
-		})
-	})
+	e.putSchema(doomedGroup)
 	value := rand.Text()
 	e.execute(doomedGroup, writeRow, value)
 	e.wantFound(doomedGroup, value)

@@ -17,7 +17,13 @@ type episode struct {
 
 var totalLoss = episode{"restore", anyLayout, (*life).loseEverything}
 
-var episodes = []episode{
+// residencyEpisodes are part of every life with residency.
+var residencyEpisodes = []episode{
+	{"forks", layout.hasResidency, (*life).forkAbroad},
+	{"drain", layout.hasResidency, (*life).retireNode},
+}
+
+var episodes = append([]episode{
 	{"faults", anyLayout, func(l *life) { l.amidFaults(6, func() {}) }},
 	{"moves", anyLayout, (*life).moveCopies},
 	{"replacement", anyLayout, (*life).replaceRunningNode},
@@ -34,16 +40,30 @@ var episodes = []episode{
 	{"failover", layout.hasStandby, (*life).loseSite},
 	{"failover", layout.hasStandby, (*life).loseSite},
 	{"failover", layout.hasStandby, (*life).loseSite},
+	{"full-disk", anyLayout, (*life).fillDisk},
+	{"full-disk", anyLayout, (*life).fillDisk},
+	{"spreading", anyLayout, (*life).gatherPrimaries},
 	totalLoss,
-}
+}, residencyEpisodes...)
 
 func anyLayout(layout) bool { return true }
 
 // onlyThreeNodes is for old folders that must not be noticed. A fourth node would be a witness.
-func onlyThreeNodes(y layout) bool { return !y.hasStandby() && y.NodesPerSite == 3 && !y.balances() }
+func onlyThreeNodes(y layout) bool {
+	return !y.hasStandby() && y.NodesPerSite == 3 && !y.balances() && !y.Residency
+}
 
 func (y layout) episodes() []episode {
 	return filter(episodes, func(e episode) bool { return e.fits(y) && e.isWanted() })
+}
+
+// drawEpisodes returns those before the final restore.
+func (y layout) drawEpisodes(d dice) []episode {
+	drawn := filter(residencyEpisodes, func(e episode) bool { return e.fits(y) && e.isWanted() })
+	for len(drawn) < episodesPerLife-1 {
+		drawn = append(drawn, pick(d, y.episodes()))
+	}
+	return shuffled(d, drawn)
 }
 
 func (e episode) isWanted() bool { return *onlyEpisode == "" || e.name == *onlyEpisode }
@@ -65,6 +85,7 @@ func (l *life) moveCopies() {
 		}
 		l.operator.heal()
 	})
+	l.releasePrimaries()
 }
 
 func (l *life) replaceRunningNode() {

@@ -261,7 +261,7 @@ func (e *eraser) checkGone(group string, status api.Erasure) {
 	e.tell("%s has erased its secret and those of %d deleted groups, up to revision %d", group, len(s.ofDeletedGroups), status.Revision)
 }
 
-// filesWith returns the files of the machine's logs and stores that have a value.
+// filesWith returns all files of the machine that have a value. It decodes logs and stores.
 func (m *machine) filesWith(value string) ([]string, error) {
 	folder := m.snapshot()
 	defer os.RemoveAll(folder)
@@ -277,18 +277,42 @@ func (m *machine) filesWith(value string) ([]string, error) {
 	if err := removeTermFiles(folder); err != nil {
 		return nil, err
 	}
-	quarantined, err := filepath.Glob(filepath.Join(folder, "checks", "*.data"))
+	stores, err := filepath.Glob(filepath.Join(folder, "checks", "*.data"))
 	if err != nil {
 		return nil, err
 	}
-	for _, states := range append(quarantined, filepath.Join(folder, datadir.GroupsDir), filepath.Join(folder, datadir.AsideDir)) {
+	for _, name := range []string{datadir.GroupsDir, datadir.AsideDir, datadir.RestoresDir, "duplicate"} {
+		stores = append(stores, filepath.Join(folder, name))
+	}
+	for _, states := range stores {
 		inStores, err := storescan.Search(nil, states, []byte(value))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		files = append(files, inStores...)
 	}
-	return files, nil
+	inOthers, err := plainFilesWith(folder, append(stores, filepath.Join(folder, datadir.RaftDir)), value)
+	return append(files, inOthers...), err
+}
+
+// plainFilesWith returns the files outside the decoded folders that have a value.
+func plainFilesWith(folder string, decoded []string, value string) (files []string, err error) {
+	err = filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && slices.Contains(decoded, path):
+			return fs.SkipDir
+		case entry.IsDir():
+			return nil
+		}
+		content, err := os.ReadFile(path)
+		if bytes.Contains(content, []byte(value)) {
+			files = append(files, path)
+		}
+		return err
+	})
+	return files, err
 }
 
 // removeTermFiles removes the notes of former copies from a copy of a data folder. They have only numbers, and storescan refuses them.

@@ -55,6 +55,7 @@ func (l *life) amidFaults(count int, run func()) {
 		for range count {
 			l.pause(d.between(0, 4*time.Second))
 			pick(d, passingFaults)(l, d, shuffled(d, l.machinesThatAre(inService)))
+			l.searchAbroad("a passing fault")
 		}
 	})
 	run()

@@ -51,7 +51,7 @@ func live(t *testing.T, network *simkit.Network, seed uint64) {
 	l.takeTurn()
 	script := newDice(seed)
 	l.dice = script.fork()
-	l.layout = drawLayout(script)
+	l.layout = drawLayout(script, seed%3 == 1)
 	l.operator = newOperator(l)
 	l.eraser = newEraser(l.operator)
 	l.history = new(history)
@@ -59,8 +59,8 @@ func live(t *testing.T, network *simkit.Network, seed uint64) {
 
 	l.found()
 	l.createGroups()
-	for range episodesPerLife - 1 {
-		l.play(pick(script, l.layout.episodes()), script.fork())
+	for _, e := range l.layout.drawEpisodes(script) {
+		l.play(e, script.fork())
 	}
 	l.play(totalLoss, script.fork())
 	l.eraser.finish()
@@ -89,6 +89,7 @@ func (l *life) play(e episode, d dice) {
 	l.operator.heal()
 	stopClients()
 	l.audit()
+	l.searchAbroadFully("the episode " + e.name)
 	l.eraser.afterEpisode()
 	deleteDoomedGroup()
 }

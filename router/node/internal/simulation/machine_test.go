@@ -26,6 +26,7 @@ type machine struct {
 	life    *life
 	name    string
 	site    string
+	region  string
 	address netip.Addr
 	cfg     node.Config // changes count from the next start
 	process *process    // nil while the node is down
@@ -34,6 +35,8 @@ type machine struct {
 	hasWrongFolder bool
 	// mayBeShutOut means that the folder has changed since the cluster was last healthy.
 	mayBeShutOut bool
+	// diskIsFull is also read by the node.
+	diskIsFull atomic.Bool
 }
 
 // fate is what the operator knows about a machine.
@@ -89,7 +92,10 @@ func (m *machine) start() {
 	cfg.Sockets = p.host
 	cfg.Log = l.logUntil(stopping, &p.log)
 	cfg.OnFailure = p.fail
-	cfg.Overrides.Halt = func(step string) bool { return l.haltsBefore(m, p, step) }
+	cfg.Overrides.Halt = func(step string) bool {
+		m.searchStaged(cfg.Data, step)
+		return l.haltsBefore(m, p, step)
+	}
 	l.background.Go(func() {
 		defer close(p.ended)
 		n, err := node.Start(running, cfg)
@@ -175,6 +181,9 @@ func (m *machine) snapshot() (folder string) {
 
 // mount replaces the data folder.
 func (m *machine) mount(folder string) {
+	if isAbroad(m) {
+		m.life.searchAbroad("the last use of the folder of " + m.name)
+	}
 	m.crash()
 	m.life.must(os.RemoveAll(m.cfg.Data))
 	m.cfg.Data = folder

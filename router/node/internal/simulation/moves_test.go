@@ -27,7 +27,7 @@ func (l *life) loseNodeUnattended() {
 	// A recovery from a standby adds a vote, which may take the last spare machine.
 	lacksSpare := func(group string) bool { return len(l.freeMachines(s, group, lost.site)) == 0 }
 	if slices.ContainsFunc(groups, lacksSpare) {
-		l.addMachine(lost.site)
+		l.addMachine(lost.site, homeRegion)
 		l.operator.watch("the new node has joined", l.operator.everyStatus(l.hasAllNodes))
 	}
 	lost.destroy()
@@ -38,12 +38,50 @@ func (l *life) loseNodeUnattended() {
 // growUnattended adds a machine to each site, and lets the copies spread.
 func (l *life) growUnattended() {
 	for _, site := range l.layout.Sites {
-		if len(l.machinesIn(site)) <= l.layout.NodesPerSite {
-			l.addMachine(site)
+		if len(l.homesIn(site)) <= l.layout.NodesPerSite {
+			l.addMachine(site, homeRegion)
 		}
 	}
 	l.amidFewFaults(func() {})
 	l.operator.watch("the nodes are even", l.operator.everyStatus(l.hasAllNodes, l.hasAllCopies, l.isEven))
+}
+
+// gatherPrimaries gives both primaries to one node, and releases them. They must then spread without a policy or a command.
+func (l *life) gatherPrimaries() {
+	s := l.operator.status()
+	shared := filter(l.voters(s, groups[0]), func(m *machine) bool { return slices.Contains(l.voters(s, groups[1]), m) })
+	if len(shared) == 0 {
+		return
+	}
+	to := pick(l.dice, shared)
+	for _, group := range groups {
+		l.operator.insist(fmt.Sprintf("group handover %s --to %s", group, to))
+	}
+	l.releasePrimaries()
+	l.operator.watch("the primaries have spread", l.operator.everyStatus(hasSpreadPrimaries))
+}
+
+func (l *life) releasePrimaries() {
+	for _, group := range groups {
+		l.operator.insist("group release " + group)
+	}
+}
+
+func hasSpreadPrimaries(s *api.ClusterStatus) error {
+	leads := map[string]string{}
+	for _, g := range s.Groups {
+		if !slices.Contains(groups, g.Name) {
+			continue
+		}
+		if g.Primary == "" {
+			return fmt.Errorf("%s has no primary", g.Name)
+		}
+		if other := leads[g.Primary]; other != "" {
+			return fmt.Errorf("%s leads both %s and %s", g.Primary, other, g.Name)
+		}
+		leads[g.Primary] = g.Name
+	}
+	return nil
 }
 
 // watch waits without a command. It also ends if only a rule holds the move back, which lasts an hour.
@@ -51,6 +89,7 @@ func (o *operator) watch(goal string, check func() error) {
 	for deadline := time.Now().Add(patience); ; o.pause(lookEvery) {
 		err := check()
 		if err == nil || o.isBlockedByRest() {
+			o.searchAbroad(goal)
 			return
 		}
 		if time.Now().After(deadline) {
@@ -83,7 +122,7 @@ func isDueSoon(m api.Move) bool {
 func (l *life) isEven(s *api.ClusterStatus) error {
 	for _, site := range l.layout.Sites {
 		counts := map[string]int{}
-		for _, m := range l.machinesIn(site) {
+		for _, m := range l.homesIn(site) {
 			counts[m.name] = 0
 			for _, group := range groups {
 				if !slices.Contains(l.freeMachines(s, group, site), m) {

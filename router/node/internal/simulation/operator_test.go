@@ -60,6 +60,7 @@ func (o *operator) runAt(servers []*machine, line string) ([]byte, error) {
 	var code int
 	o.await(func() { code = app.Execute(commands(app), args) })
 	fmt.Print(errs.String() + out.String())
+	o.searchAbroad("lockstep " + line)
 	if code == cli.ExitDone {
 		return out.Bytes(), nil
 	}

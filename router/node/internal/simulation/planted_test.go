@@ -14,7 +14,7 @@ const searchTime = 10 * time.Minute
 
 var plantedRuns = flag.Bool("planted", false, "build the test with planted bugs, and expect it to find each")
 
-// plants are bugs that show only after a recovery, a failover, a restore or an erasure. Each must break its own promise.
+// plants are bugs that show only after a recovery, a failover, a restore, a drain or an erasure. Each must break its own promise.
 var plants = []struct {
 	planted.Bug
 	finding string
@@ -54,6 +54,21 @@ var plants = []struct {
 		Was: "logs, err := rc.Replicas.Logs().AllLogs()",
 		Is:  `logs, err := rc.Replicas.Logs().AllLogs(); for shard := range logs { if planted == "bare" && rc.Catalog.Current().Lacks(shard) { delete(logs, shard) } }`,
 	}, "has the secret of a deleted group"},
+	{planted.Bug{ // The node that is asked for a fork or a restore stages it, whatever the policy says.
+		Name: "stage", File: "router/node/backup/stage.go",
+		Was: "refusal := bk.mayStage(ctx, s)",
+		Is:  `refusal := bk.mayStage(ctx, s); if planted == "stage" { refusal = nil }`,
+	}, "staged abroad: "},
+	{planted.Bug{ // A drain ignores require.
+		Name: "drain", File: "router/node/plan/place.go",
+		Was: `n, refused := c.best(c.question(g, from), "")`,
+		Is:  `q := c.question(g, from); if planted == "drain" { q.Policies = q.Policies.Without("residency") }; n, refused := c.best(q, "")`,
+	}, "stored abroad: "},
+	{planted.Bug{ // An erasure forgets a staged backup.
+		Name: "unsent", File: "router/node/internal/erasure/backups.go",
+		Was: "if f.Group != q.Group || isClean {",
+		Is:  `if f.Group != q.Group || isClean || planted == "unsent" {`,
+	}, "/sending/" + originalGroup},
 }
 
 func plantAll(t *testing.T) string {

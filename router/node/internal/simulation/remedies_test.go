@@ -149,7 +149,7 @@ func (o *operator) replaceNode(a advice) bool {
 
 func (o *operator) successorOf(m *machine) *machine {
 	if o.successors[m] == nil {
-		o.successors[m] = o.addMachine(m.site)
+		o.successors[m] = o.addMachine(m.site, m.region)
 	}
 	return o.successors[m]
 }
