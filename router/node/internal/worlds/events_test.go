@@ -191,11 +191,14 @@ func (tr *trial) overtakeStatements() {
 	dismissed := wait.For(tr.t, "the membership ends", dismissing)
 	shared := wait.For(tr.t, "the statements end", executing)
 
-	// Both orders are right, and the revisions say which one it was.
-	if shared.revision() >= dismissed.revision() {
+	// Both orders are right, and the revisions say which one it was. If the two overlap, nothing has run.
+	overlapped := shared.status == 403 && strings.Contains(shared.body, "changed during the read")
+	if overlapped || shared.revision() >= dismissed.revision() {
 		tr.alone.must(dismiss.verb, dismiss.path, dismiss.body)
 	}
-	tr.wantEqual(statements, tr.alone.send(statements), shared)
+	if !overlapped {
+		tr.wantEqual(statements, tr.alone.send(statements), shared)
+	}
 	tr.administer(bolt, adminSteps(tr.admission(d.by)))
 }
 
