@@ -1,6 +1,10 @@
 package engine_test
 
-import "lockstep/engine"
+import (
+	"encoding/binary"
+
+	"lockstep/engine"
+)
 
 // fillUp acts under a quota that is either reached or far away. It leaves the far one, so that all other actions count too.
 func (m *mix) fillUp() {
@@ -11,9 +15,14 @@ func (m *mix) fillUp() {
 		m.must(m.run("", engine.SetQuota(1)))
 	}
 	for range 4 {
-		before := m.machine.Position().Quota
+		before, attempts := m.machine.Position().Quota, m.attempts
 		oneOf(m.rng, m.writeRow, m.delayCall, m.appendMessage)()
-		if after := m.machine.Position().Quota; before.Full() && after.Size > before.Size && m.machine.Change() == nil {
+		after := m.machine.Position().Quota
+		allowed := before.Size
+		if m.attempts > attempts { // a part's row also stores the revision of its commit, which no quota stops
+			allowed += int64(len(binary.AppendUvarint(nil, m.machine.Position().Revision)))
+		}
+		if before.Full() && after.Size > allowed && m.machine.Change() == nil {
 			m.fail(ruleQuota, "%+v became %+v", before, after)
 		}
 	}
