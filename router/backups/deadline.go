@@ -67,7 +67,8 @@ func (p pace) run(ctx context.Context, call func(context.Context) error) (releas
 			return func() { cancel(nil) }, err
 		}
 		cancel(nil)
-		if p.silence *= 2; try+1 == attempts {
+		p.silence *= 2
+		if try+1 == attempts {
 			p.silence = max(p.silence, p.last)
 		}
 	}

@@ -30,7 +30,8 @@ func (n *Node) diskSubject() subject.Subject {
 					refused = append(refused, c.Group)
 				}
 			}
-			if slices.Sort(refused); refused != nil {
+			slices.Sort(refused)
+			if refused != nil {
 				r.Subjects[disksSubject], _ = json.Marshal(refused) // strings can't fail
 			}
 		},

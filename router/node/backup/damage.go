@@ -30,7 +30,8 @@ func WithoutDamage(files []*backups.File, ownerOf func(name string) backups.Owne
 	for _, f := range files {
 		f.Rewind()
 		_, err := recording.NewReader(f)
-		if f.Rewind(); clusterbackup.IsDamaged(err) {
+		f.Rewind()
+		if clusterbackup.IsDamaged(err) {
 			leaveOut(f, recording.Begin{}, err)
 		}
 	}
@@ -45,13 +46,15 @@ func WithoutDamage(files []*backups.File, ownerOf func(name string) backups.Owne
 		for _, i := range s.Lead {
 			f := s.Files[i]
 			sum, err := recording.Summarize(f)
-			if f.Rewind(); clusterbackup.IsDamaged(err) {
+			f.Rewind()
+			if clusterbackup.IsDamaged(err) {
 				leaveOut(f, s.Sources[i].Begin, err)
 				break
 			} else if err != nil {
 				return nil, nil, fmt.Errorf("%s: %w", f.Name(), err)
 			}
-			if lead = append(lead, f); len(lead) == 1 || sum.To.Index > reached.Index {
+			lead = append(lead, f)
+			if len(lead) == 1 || sum.To.Index > reached.Index {
 				reached = sum.To
 			}
 		}

@@ -43,7 +43,8 @@ func (w *Writer) Purge(ctx context.Context, group string) (folders []string, err
 			}
 			return wholeLog
 		})
-		if err = errors.Join(err, failed); found {
+		err = errors.Join(err, failed)
+		if found {
 			folders = append(folders, f.Place)
 		}
 	}

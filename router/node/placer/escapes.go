@@ -9,10 +9,7 @@ import (
 // there is none.
 func (pl *Placer) Escapes(cat *catalog.Catalog, from, to policy.Group) *policy.Ban {
 	set, now := pl.PolicySet(), pl.Self.Clock.Now().UTC()
-	nodes := []policy.Node{{}} // the one without name and labels stands for those that join later
-	for _, row := range cat.Nodes {
-		nodes = append(nodes, unmeasured(row, policy.Available).Node)
-	}
+	nodes := append([]policy.Node{{}}, catalogNodes(cat)...) // the one without name and labels stands for those that join later
 	for _, n := range nodes {
 		if ban := set.Forbids(from, n, now); ban != nil && set.Forbids(to, n, now) == nil {
 			return ban

@@ -140,7 +140,8 @@ func adviceFor(g backup.Generation) string {
 func stagedBackups(dir *datadir.Dir) (all []backups.Unfinished, err error) {
 	for _, folder := range dir.StagingFolders() {
 		found, err := backups.Staged(folder)
-		if all = append(all, found...); err != nil {
+		all = append(all, found...)
+		if err != nil {
 			return all, err
 		}
 	}

@@ -90,7 +90,8 @@ func (p *planner) followPolicies(byPrimary map[string][]*Group) {
 		}
 		waiting := byPrimary[fullest]
 		p.followPolicy(waiting[0])
-		if byPrimary[fullest] = waiting[1:]; len(waiting) == 1 {
+		byPrimary[fullest] = waiting[1:]
+		if len(waiting) == 1 {
 			delete(byPrimary, fullest)
 		}
 	}

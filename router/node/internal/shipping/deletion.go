@@ -76,7 +76,8 @@ func (s *Service) DeleteAfterBackup(ctx context.Context, group string, drops api
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code != "outcome_unknown" { // otherwise the deletion may still happen
 		s.release(group, barrier)
 	}
-	if r.Lost = lost; lost != "" && err == nil {
+	r.Lost = lost
+	if lost != "" && err == nil {
 		s.Self.Log.Warn("a group was deleted without its last backup", "group", group, "lost", lost)
 	}
 	return r, err
@@ -154,7 +155,8 @@ func (s *Service) awaitSaved(ctx context.Context, cat *catalog.Catalog, g catalo
 	defer cancel()
 	end := s.end(ctx, cat, g)
 	for end.Error != "" { // it may be electing a primary
-		if process.Sleep(ctx, writerPoll); ctx.Err() != nil || s.Monitor.GroupStatus(cat, g).Status == api.HealthNoQuorum {
+		process.Sleep(ctx, writerPoll)
+		if ctx.Err() != nil || s.Monitor.GroupStatus(cat, g).Status == api.HealthNoQuorum {
 			return errors.New(end.Error)
 		}
 		end = s.end(ctx, cat, g)
@@ -171,7 +173,8 @@ func (s *Service) awaitSaved(ctx context.Context, cat *catalog.Catalog, g catalo
 		if first == nil || ctx.Err() == nil {
 			first = err
 		}
-		if process.Sleep(ctx, writerPoll); ctx.Err() != nil {
+		process.Sleep(ctx, writerPoll)
+		if ctx.Err() != nil {
 			// The reason may name the place and other groups, which an admin of this group must not see.
 			s.Self.Log.Warn("a group's last writes don't reach the backup", "group", g.Name, "error", cmp.Or(r.Error, first.Error()))
 			return fmt.Errorf("that fails or lags (the log of %s says why)", s.Self.Config.Name)
