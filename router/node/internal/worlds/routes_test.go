@@ -49,10 +49,9 @@ const rareTurn = 5
 
 // drawRoutes returns the routes of a seed, in random order.
 func drawRoutes(all []route, seed int, random *rand.Rand) (drawn []route) {
-	for i, r := range all {
-		if !r.admitsUsers() {
-			continue
-		}
+	// Only these are counted, so that a new route for operators changes no seed.
+	forUsers := slices.DeleteFunc(slices.Clone(all), func(r route) bool { return !r.admitsUsers() })
+	for i, r := range forUsers {
 		times := generators[r.name].weight
 		if times == 0 && (seed+i)%rareTurn == 0 {
 			times = 1
