@@ -1,17 +1,18 @@
 package policy
 
-import "time"
-
 // BindsByLabel returns a require that may bind a group whose labels are unknown, or nil.
-func (s *Set) BindsByLabel(now time.Time) *Ban {
+// It evaluates nothing, because no sample stands for all labels of groups and of nodes that may still join.
+func (s *Set) BindsByLabel() *Ban {
 	for _, p := range s.policies {
-		forCopies := p.Enabled && matchesTask(p.Task, TaskCopy) && p.takesCopy()
-		if !forCopies || p.groups == nil || !p.groups.names("group.labels") {
+		if !p.placesCopies() {
 			continue
 		}
-		if ban := p.forbids(&Group{}, &Node{}, now); ban != nil {
-			ban.Failure = "" // that node is not a real one
-			return ban
+		choosesByLabel := p.groups != nil && p.groups.names("group.labels")
+		for i, x := range p.require {
+			dependsOnLabels := choosesByLabel || x.names("group.labels")
+			if dependsOnLabels && readsPlace(&x.outline) {
+				return &Ban{Policy: p.Name, Require: p.Require[i]}
+			}
 		}
 	}
 	return nil

@@ -116,7 +116,7 @@ func (bk *Manager) checkEscape(cat *catalog.Catalog, s *staging) error {
 	}
 	_, exists := cat.Group(s.order.Original)
 	labelsUnknown := !exists && s.order.Settings == "" && s.order.Original != catalog.SystemGroup
-	if ban := bk.Placer.PolicySet().BindsByLabel(bk.Self.Clock.Now().UTC()); labelsUnknown && ban != nil {
+	if ban := bk.Placer.PolicySet().BindsByLabel(); labelsUnknown && ban != nil {
 		return &api.Problem{Code: "policy_forbids", Group: s.spec.Name, Detail: fmt.Sprintf("the labels of %s are unknown, and for groups with some labels, %s: "+
 			"give --overrule-policy, and then use lockstep group label; nothing was made", s.order.Original, ban)}
 	}
