@@ -72,8 +72,22 @@ func TestSlowTheForkOfADeletedGroupStaysReserved(t *testing.T) {
 
 func testTheForkOfADeletedGroupStaysReserved(t *testing.T) {
 	nodes := cluster(t, 3, 0)
+	n1, n3 := nodes[0], nodes[2]
+	setAsideOnN3(nodes, `{"lockstep_access": "admins"}`)
+	n1.must("DELETE", "/v1/groups/bank", "")
+	n3.stop() // so that only its folder remembers
+	n3.start()
+	n1.awaitAside("bank on n3")
+	n1.salvage("POST", "bank?as=found")
+	if fork, _ := n3.Catalog().Group("found"); !callers.IsReserved(fork.Labels) {
+		t.Errorf("the fork has the labels %v", fork.Labels)
+	}
+}
+
+// setAsideOnN3 creates the group bank, and recovers it without a transaction that only n3 has.
+func setAsideOnN3(nodes []*member, labels string) {
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n2", "n3"], "labels": {"lockstep_access": "admins"}}`)
+	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n2", "n3"], "labels": `+labels+`}`)
 	n2.must("PUT", "/v1/groups/bank/schema", `{"topics": {"jobs": {}}}`)
 	n2.stop()
 	snapshot := n2.copyOfFolder()
@@ -91,13 +105,4 @@ func testTheForkOfADeletedGroupStaysReserved(t *testing.T) {
 	n2.rebuild("bank")
 	n3.start()
 	n1.awaitAside("bank on n3")
-
-	n1.must("DELETE", "/v1/groups/bank", "")
-	n3.stop() // so that only its folder remembers
-	n3.start()
-	n1.awaitAside("bank on n3")
-	n1.salvage("POST", "bank?as=found")
-	if fork, _ := n3.Catalog().Group("found"); !callers.IsReserved(fork.Labels) {
-		t.Errorf("the fork has the labels %v", fork.Labels)
-	}
 }
