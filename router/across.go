@@ -89,6 +89,7 @@ func (a *acrossRequest) run(ctx context.Context) (p *api.Problem) {
 	for _, part := range doc.Parts {
 		t.Parts = append(t.Parts, driver.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
 	}
+	t.Admit = func(ctx context.Context) error { return a.checkSharing(ctx, doc) }
 	a.parsing.release()
 	r, err := a.srv.cfg.Across.Run(ctx, t)
 	if errors.Is(err, driver.ErrKeyReused) {

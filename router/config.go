@@ -60,6 +60,8 @@ type Config struct {
 	PortablePrints func() bool
 	// TextTypes reports whether all nodes accept text_types, which streams must know beforehand.
 	TextTypes func() bool
+	// WhyNotShare says why a group must not store data of another one, or returns "". It is optional.
+	WhyNotShare func(ctx context.Context, from, to string) (string, error)
 	// Fenced says why the node takes no part in a group, or returns "". It is optional.
 	Fenced func(group string) string
 	// Era returns how many failovers between sites the node has heard of. It is optional.

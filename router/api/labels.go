@@ -16,3 +16,7 @@ type GroupLabels struct {
 	DryRun  bool              `json:"dry_run"`
 	Lifts   []string          `json:"lifts,omitempty"` // the requires that end
 }
+
+// SharesWithLabel lists the groups that may store a group's parts of transactions across groups, whatever its policy
+// requires. Commas separate the names, and * stands for all groups.
+const SharesWithLabel = "lockstep_shares_with"

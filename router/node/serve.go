@@ -174,6 +174,7 @@ func (n *Node) newRouter() error {
 	}), n.subjects.Routes(n.catalog.Current))
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
 	cfg.Across, cfg.Covers = n.repairer, n.across.Groups
+	cfg.WhyNotShare = n.placer.WhyNotShare
 	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
 	cfg.PrimaryAddress, cfg.TicketKey = n.monitor.PrimaryAddress, n.authority.TicketKey
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows

@@ -34,7 +34,7 @@ type attempt struct {
 func (rq *request) try(ctx context.Context) (*coordinator.Record, error) {
 	a, err := rq.newAttempt(ctx)
 	if err != nil {
-		// A group may have been deleted since the transaction ran.
+		// A group may have been deleted, or have got a policy, since the transaction ran.
 		if r, _, failed := rq.earlier(ctx); failed != nil {
 			return nil, failed
 		} else if r != nil {
@@ -79,6 +79,11 @@ func (rq *request) newAttempt(ctx context.Context) (*attempt, error) {
 		r.Parts[i].As = p.As
 		if r.Parts[i].Group, err = rq.groups.Find(ctx, p.Group); err != nil {
 			return nil, &PartError{i, p.Group, err}
+		}
+	}
+	if rq.tx.Admit != nil {
+		if err := rq.tx.Admit(ctx); err != nil {
+			return nil, err
 		}
 	}
 	return &attempt{request: rq, record: r, note: r.Encode(), results: make([][]byte, len(r.Parts)), own: rq.ownPart(pos)}, nil

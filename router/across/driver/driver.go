@@ -31,6 +31,8 @@ type Transaction struct {
 	Who         access.Who
 	Hold        time.Duration // 0: commit at once
 	Parts       []Part
+	// Admit may refuse an attempt before any group stores something. An id that has a record is still answered. It is optional.
+	Admit func(context.Context) error
 }
 
 // needs reports whether any part uses the result of part i.

@@ -3,6 +3,7 @@ package placer
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -25,6 +26,7 @@ type Placer struct {
 
 	policies policyCache
 	readers  sync.Map // *groupReaders by group
+	sharing  atomic.Pointer[sharingCache]
 }
 
 // New returns the node's Placer.
