@@ -33,7 +33,7 @@ func testATransactionAcrossGroupsKeepsDataAtHome(t *testing.T) {
 	expect := m.expecter("")
 	expect("POST", euTransactions, bothDeposits(`"id": "early"`, "1"), 200)
 	expect("POST", euTransactions, bothDeposits(`"id": "held", "hold": "1m"`, "1"), 202)
-	m.must("PUT", "/v1/groups/eu/labels", `{"home": "eu"}`)
+	m.must("PUT", "/v1/groups/eu/labels", `{"labels": {"home": "eu"}}`)
 	m.must("PUT", "/v1/policies/home", euStaysHome)
 
 	// What has begun can be repeated and finished.
@@ -61,20 +61,20 @@ func testATransactionAcrossGroupsKeepsDataAtHome(t *testing.T) {
 	// These take nothing out of eu.
 	expect("POST", usTransactions, `{"parts": [{"group": "eu", "barrier": true}, `+barrierInUS+`]}`, 200)
 	expect("POST", euTransactions, `{"parts": [{"group": "us", "steps": []}]}`, 200)
-	m.must("PUT", "/v1/groups/beside/labels", `{"home": "eu"}`)
+	m.must("PUT", "/v1/groups/beside/labels", `{"labels": {"home": "eu"}}`)
 	expect("POST", euTransactions, withNeighbor, 200)
 
 	// The policy binds us too, but its copy has yet to move.
-	m.must("PUT", "/v1/groups/us/labels", `{"home": "eu"}`)
+	m.must("PUT", "/v1/groups/us/labels", `{"labels": {"home": "eu"}}`)
 	expect("POST", euTransactions, late, 409, "policy_forbids", "has a copy on n2")
-	m.must("PUT", "/v1/groups/us/labels?lifts=allow", `{"home": null}`)
+	m.must("PUT", "/v1/groups/us/labels?lifts=allow", `{"labels": {"home": null}}`)
 
-	m.must("PUT", "/v1/groups/eu/labels?lifts=allow", `{"lockstep_shares_with": "asia"}`)
+	m.must("PUT", "/v1/groups/eu/labels?lifts=allow", `{"labels": {"lockstep_shares_with": "asia"}}`)
 	expect("POST", euTransactions, late, 409, "policy_forbids")
-	expect("PUT", "/v1/groups/eu/labels", `{"lockstep_shares_with": "asia,us"}`, 409, "lifts_require")
-	m.must("PUT", "/v1/groups/eu/labels?lifts=allow", `{"lockstep_shares_with": "asia,us"}`)
+	expect("PUT", "/v1/groups/eu/labels", `{"labels": {"lockstep_shares_with": "asia,us"}}`, 409, "lifts_require")
+	m.must("PUT", "/v1/groups/eu/labels?lifts=allow", `{"labels": {"lockstep_shares_with": "asia,us"}}`)
 	expect("POST", euTransactions, late, 200, `"status":"committed"`)
 	m.answerHas("", "/v1/audit", "lockstep_shares_with=asia,us")
-	m.must("PUT", "/v1/groups/eu/labels", `{"lockstep_shares_with": null}`)
+	m.must("PUT", "/v1/groups/eu/labels", `{"labels": {"lockstep_shares_with": null}}`)
 	expect("POST", euTransactions, strings.Replace(late, "late", "later", 1), 409, "policy_forbids")
 }

@@ -34,6 +34,7 @@ func (h policyHandlers) changeLabels(ctx context.Context, rq *router.Request) *a
 			words = append(words, name+"-")
 		}
 	}
+	rq.OverrulesPolicy = change.Labels[api.SharesWithLabel] != nil && !change.DryRun
 	noteConsent(rq, strings.Join(words, " "))
 	return rq.Reply(h.policies.ChangeGroupLabels(ctx, change))
 }
