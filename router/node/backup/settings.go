@@ -19,16 +19,19 @@ func takeSettings(spec *api.RestoreSpec, recorded string, cat *catalog.Catalog) 
 	refuse := func(detail, remedy string) ([]string, error) {
 		return nil, &api.Problem{Code: "invalid", Group: spec.Name, Detail: detail + ": " + remedy + ", and then use lockstep group settings; nothing was made"}
 	}
-	if recorded == "" && spec.WithSettings {
-		return refuse("the recording doesn't have the group's settings, because it is from before format 8 or was exported without them", "restore it without them")
-	}
 	was, settings, err := parseRecorded(recorded)
+	if (recorded == "" || was.SettingsUnknown) && spec.WithSettings {
+		return refuse("the recording doesn't have the group's settings, because it is from before format 8, was salvaged or was exported without them", "restore it without them")
+	}
 	keeps := recorded != "" && !spec.DefaultSettings
 	if keeps && err != nil {
 		return refuse("the recording's settings can't be read", "give --default-settings (settings=false)")
 	}
 	if keeps {
 		spec.Settings, spec.Labels = settings, was.Labels
+		if was.SettingsUnknown {
+			spec.Settings = admin.SettingsOfNewGroup(cat, spec.GroupSpec)
+		}
 		return nil, nil
 	}
 	spec.Settings = admin.SettingsOfNewGroup(cat, spec.GroupSpec)

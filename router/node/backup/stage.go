@@ -97,12 +97,13 @@ func (s *staging) originals(cat *catalog.Catalog) (list []policy.Group) {
 	if name == catalog.SystemGroup {
 		return nil
 	}
+	was, _, _ := parseRecorded(s.order.Settings) // takeSettings refuses what it needs and can't read
 	live, exists := cat.Group(name)
+	exists = exists && !was.Gone
 	if exists {
 		list = append(list, policy.Group{Name: name, Labels: live.Labels})
 	}
 	if !exists || s.order.Settings != "" {
-		was, _, _ := parseRecorded(s.order.Settings) // takeSettings refuses what it needs and can't read
 		list = append(list, policy.Group{Name: name, Labels: was.Labels})
 	}
 	return list
@@ -115,7 +116,9 @@ func (bk *Manager) checkEscape(cat *catalog.Catalog, s *staging) error {
 		return nil
 	}
 	_, exists := cat.Group(s.order.Original)
-	labelsUnknown := !exists && s.order.Settings == "" && s.order.Original != catalog.SystemGroup
+	was, _, _ := parseRecorded(s.order.Settings)
+	isGone := !exists || was.Gone
+	labelsUnknown := isGone && (s.order.Settings == "" || was.LabelsUnknown) && s.order.Original != catalog.SystemGroup
 	if ban := bk.Placer.PolicySet().BindsByLabel(); labelsUnknown && ban != nil {
 		return &api.Problem{Code: "policy_forbids", Group: s.spec.Name, Detail: fmt.Sprintf("the labels of %s are unknown, and for groups with some labels, %s: "+
 			"give --overrule-policy, and then use lockstep group label; nothing was made", s.order.Original, ban)}

@@ -67,13 +67,22 @@ func (c *Catalog) parseSettings() {
 type Recorded struct {
 	Labels   map[string]string `json:"labels,omitempty"`
 	Settings json.RawMessage   `json:"settings,omitempty"`
+
+	// A salvage sets the following, because it has only a state and what its node remembers.
+	SettingsUnknown bool `json:"settings_unknown,omitempty"`
+	LabelsUnknown   bool `json:"labels_unknown,omitempty"`
+	// Gone means that the catalog no longer has the group. One with its name is another.
+	Gone bool `json:"gone,omitempty"`
+}
+
+// Text returns the form for recording.Begin.Settings.
+func (r Recorded) Text() string {
+	text, _ := json.Marshal(r) // the settings were JSON when they were read
+	return string(text)
 }
 
 // Recorded returns the text for recording.Begin.Settings.
-func (g *Group) Recorded() string {
-	text, _ := json.Marshal(Recorded{g.Labels, g.RawSettings}) // the settings were JSON when they were read
-	return string(text)
-}
+func (g *Group) Recorded() string { return Recorded{Labels: g.Labels, Settings: g.RawSettings}.Text() }
 
 // Recorded returns Group.Recorded, or "" while older versions must be able to read recordings.
 func (c *Catalog) Recorded(group string) string {

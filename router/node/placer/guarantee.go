@@ -9,10 +9,10 @@ import (
 	"lockstep/txlog"
 )
 
-// MayStore returns nil if a node may store data of a group, even for a moment. labels applies to a group that isn't
-// in the catalog yet. It refuses while a policy doesn't compile, because that one may forbid the node.
+// MayStore returns nil if a node may store data of a group, even for a moment. Without labels, those in the
+// catalog count. It refuses while a policy doesn't compile, because that one may forbid the node.
 func (pl *Placer) MayStore(cat *catalog.Catalog, group string, labels map[string]string, node txlog.NodeID) error {
-	if row, ok := cat.Group(group); ok {
+	if row, ok := cat.Group(group); ok && labels == nil {
 		labels = row.Labels
 	}
 	row, ok := cat.Node(node)

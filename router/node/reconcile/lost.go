@@ -37,6 +37,8 @@ type LostCopy struct {
 	Replica uint64 `json:"-"`
 	// Reserved means that its group is or was open only to the cluster's admins.
 	Reserved bool `json:"-"`
+	// Labels are the last ones of its group, or nil if they are unknown.
+	Labels map[string]string `json:"-"`
 	// Earlier is the shard's previous replica, if that is set aside too. It has more if this one never caught up.
 	Earlier *LostCopy `json:"-"`
 }
@@ -126,6 +128,7 @@ func mayStayInUse(cat *catalog.Catalog, c former.Copy) bool {
 func (rc *Reconciler) locate(ledger former.Ledger, c former.Copy, aside []datadir.ReplicaID) LostCopy {
 	l := lostCopyOf(c)
 	l.Reserved = ledger.Reserves(c.Of.Shard)
+	l.Labels = ledger.Labels[c.Of.Shard]
 	if c.State == former.Dropping {
 		return l
 	}

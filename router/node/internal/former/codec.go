@@ -23,6 +23,8 @@ type file struct {
 	Outvoted datadir.ReplicaID `json:"outvoted,omitzero"`
 	Doubts   []doubtRow        `json:"doubts,omitempty"`
 	Reserved []uint64          `json:"reserved,omitempty"`
+
+	Labels map[uint64]map[string]string `json:"labels,omitempty"`
 }
 
 type doubtRow struct {
@@ -88,7 +90,7 @@ func (r Row) cause() Cause {
 func (l Ledger) MarshalJSON() ([]byte, error) {
 	f := file{
 		Era: l.Version.Era, Catalog: l.Version.Catalog, Revision: l.Version.Revision,
-		Groups: l.Groups, Data: l.Data, Outvoted: l.OutvotedCatalog, Reserved: l.Reserved,
+		Groups: l.Groups, Data: l.Data, Outvoted: l.OutvotedCatalog, Reserved: l.Reserved, Labels: l.Labels,
 	}
 	for _, c := range l.Copies {
 		switch {
@@ -113,7 +115,7 @@ func (l *Ledger) UnmarshalJSON(raw []byte) error {
 	}
 	*l = Ledger{
 		Version: Version{Era: f.Era, Catalog: f.Catalog, Revision: f.Revision},
-		Groups:  f.Groups, Data: f.Data, OutvotedCatalog: f.Outvoted, Reserved: f.Reserved,
+		Groups:  f.Groups, Data: f.Data, OutvotedCatalog: f.Outvoted, Reserved: f.Reserved, Labels: f.Labels,
 	}
 	for _, row := range slices.Concat(f.Lost, f.Singles) {
 		l.Copies = append(l.Copies, row.Copy())

@@ -60,15 +60,15 @@ func (l Ledger) Follow(n News) (Ledger, Change) {
 	for _, shard := range t.shards() {
 		t.listShard(shard)
 	}
-	t.noteReserved()
+	t.noteLabels()
 
 	sameReplicas := maps.Equal(t.next.Groups, l.Groups) && maps.Equal(t.next.Data, l.Data)
 	sameCopies := len(t.next.Copies) == len(l.Copies) // a catalog that advances only adds entries
-	sameReserved := slices.Equal(t.next.Reserved, l.Reserved)
+	sameLabels := slices.Equal(t.next.Reserved, l.Reserved) && maps.EqualFunc(t.next.Labels, l.Labels, maps.Equal)
 	switch {
 	case t.wentBack:
 		return t.next, WentBack
-	case sameReplicas && sameCopies && sameReserved && version.Catalog == l.Version.Catalog:
+	case sameReplicas && sameCopies && sameLabels && version.Catalog == l.Version.Catalog:
 		return l, Unchanged
 	}
 	return t.next, Advanced
@@ -112,17 +112,26 @@ func (t *transition) noteReplicas() {
 	}
 }
 
-func (t *transition) noteReserved() {
+func (t *transition) noteLabels() {
 	shards := slices.AppendSeq(t.shards(), maps.Keys(t.next.Groups))
 	for _, c := range t.next.Copies {
 		shards = append(shards, c.Of.Shard)
 	}
 	slices.Sort(shards)
 	t.next.Reserved = nil
+	t.next.Labels = map[uint64]map[string]string{}
 	for _, shard := range slices.Compact(shards) {
-		g, _ := t.Catalog.Continuing(shard)
+		g, lives := t.Catalog.Continuing(shard)
 		if t.old.Reserves(shard) || callers.IsReserved(g.Labels) {
 			t.next.Reserved = append(t.next.Reserved, shard)
+		}
+		// A catalog that went back in time may have given the shard to another group.
+		isOfOther := t.next.has(func(c Copy) bool { return c.IsListed() && c.Of.Shard == shard && c.Group != g.Name })
+		if lives && !isOfOther {
+			t.next.Labels[shard] = map[string]string{}
+			maps.Copy(t.next.Labels[shard], g.Labels)
+		} else if labels, known := t.old.Labels[shard]; known {
+			t.next.Labels[shard] = labels
 		}
 	}
 }

@@ -118,6 +118,9 @@ type Ledger struct {
 	// Reserved has the shards of groups that are open only to the cluster's admins, in order. A shard stays while the node
 	// has any of its data, because no state has its group's labels, and listed data outlives its group.
 	Reserved []uint64
+	// Labels has the last labels of each shard's group, for as long as Reserved would have the shard. They say where a
+	// fork of its data may go. A shard is missing if they are unknown.
+	Labels map[uint64]map[string]string
 	// Copies has the former copies. A replica may have an entry of its own besides that of its shard.
 	Copies []Copy
 	// OutvotedCatalog is a replica of the catalog that has committed what the leader lacks. Follow makes it a Lost copy

@@ -21,7 +21,7 @@
 //
 // An outvoted copy may have parts that other groups have committed. Package repair then lists them as missing (parts.go).
 //
-// A fork of a group that is reserved for admins stays reserved (reserved.go).
+// A fork has the last labels of its group, so it keeps its policy and stays reserved for admins (labels.go).
 //
 // # What it never does
 //

@@ -43,6 +43,8 @@ type folderCopy struct {
 	differed bool
 	// reserved means that the ledger knows its group as one for the cluster's admins.
 	reserved bool
+	// labels is nil if the ledger lacks them.
+	labels map[string]string
 }
 
 func (c folderCopy) id() string {
@@ -107,7 +109,7 @@ func (f *Folder) Salvage(ctx context.Context, spec api.SalvageSpec, out io.Write
 	if err != nil {
 		return page, err
 	}
-	from := origin{group: c.group, node: f.dir.Identity.Name, taken: time.Now()}
+	from := origin{group: c.group, node: f.dir.Identity.Name, taken: time.Now(), labels: c.labels}
 	if out != nil {
 		from.reserved = c.reserved || f.isReserved(ctx, c.group)
 	}
@@ -204,6 +206,7 @@ func findCopies(dir *datadir.Dir) (found []folderCopy, err error) {
 	}
 	for i, c := range found {
 		found[i].differed = ledger.ListsAsDifferent(c.ReplicaID)
+		found[i].labels = ledger.Labels[c.Shard]
 	}
 	slices.SortFunc(found, func(a, b folderCopy) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.Replica, b.Replica))

@@ -11,7 +11,6 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/recording"
 	"lockstep/router/api"
-	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/export"
 	"lockstep/router/node/process"
@@ -103,21 +102,15 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 		return groupProblem("already_exists", spec.As, "there is a group %s: give the fork a new name, such as %[1]s-lost", spec.As)
 	}
 	group := api.GroupSpec{Name: spec.As, Copies: min(s.freeNodes(cat), forkCopies), OverrulePolicy: spec.OverrulePolicy}
-	if original, exists := cat.Group(h.Group); exists {
-		group.Labels = original.Labels
-	}
-	reserved, err := s.wasReserved(cat, h)
+	from, err := s.originOf(cat, h)
 	if err != nil {
 		return err
-	}
-	if reserved {
-		group.Labels = callers.ReservedLabels(group.Labels)
 	}
 	return s.read(ctx, h, func(part *partition.Partition) error {
 		out, in := io.Pipe()
 		var writing sync.WaitGroup
 		writing.Go(func() {
-			err := record(ctx, part, origin{group: h.Group, node: s.Self.Config.Name, taken: s.Self.Clock.Now()}, in)
+			err := record(ctx, part, from, in)
 			in.CloseWithError(err)
 		})
 		defer writing.Wait()
@@ -156,6 +149,10 @@ type origin struct {
 	taken       time.Time
 	// reserved means that a catalog is known to reserve the group for the cluster's admins.
 	reserved bool
+	// labels is nil if they are unknown.
+	labels map[string]string
+	// gone means that the catalog is known to lack the group.
+	gone bool
 }
 
 // record writes a state as a recording without entries.

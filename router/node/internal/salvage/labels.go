@@ -2,29 +2,39 @@ package salvage
 
 import (
 	"context"
-	"slices"
 
 	"lockstep/engine/partition"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/reconcile"
 )
 
-// A group that was restored from a catalog has its secrets, so a label reserves it for the cluster's admins.
-// A state doesn't have its group's labels. So its recording must name that label, or the fork would be open to others.
+// Labels say where a group's data may go. One of them reserves a group that has a catalog's secrets for the cluster's admins.
+// A state doesn't have its group's labels. So its recording must name them, or the fork could go anywhere and be open to others.
 
 // catalogTables tell a catalog's state from an application's.
 var catalogTables = []string{"nodes", "groups", "partitions", "tasks", "counters"}
 
-// wasReserved reports whether a copy's group is reserved, or was before its deletion.
-func (s *Salvager) wasReserved(cat *catalog.Catalog, h *heldCopy) (bool, error) {
-	// An earlier release's ledger learns this only after the copy is held, so h may be out of date.
+// originOf describes a copy's own group, whatever group has its name now.
+func (s *Salvager) originOf(cat *catalog.Catalog, h *heldCopy) (origin, error) {
+	from := origin{group: h.Group, node: s.Self.Config.Name, taken: s.Self.Clock.Now(), labels: h.Labels}
+	from.reserved = h.Reserved || cat.Directory().Reserves(h.Group)
+	// The ledger follows the catalog after the copy is held, so h may be out of date.
 	listed, _, err := s.Reconciler.LostCopies(cat.Sites.Era)
-	byLedger := slices.ContainsFunc(listed, func(l reconcile.LostCopy) bool { return l.Shard == h.Shard && l.Reserved })
-	return byLedger || h.Reserved || cat.Directory().Reserves(h.Group), err
+	for _, l := range listed {
+		if l.Shard == h.Shard {
+			from.labels = l.Labels
+			from.reserved = from.reserved || l.Reserved
+		}
+	}
+	g, continues := cat.Continuing(h.Shard)
+	from.gone = !continues || g.Name != h.Group
+	if !from.gone {
+		from.labels = g.Labels
+	}
+	return from, err
 }
 
-// recordedSettings returns the settings for a state's recording. They are empty unless its fork must be reserved.
+// recordedSettings returns the settings for a state's recording. They have only labels.
 func recordedSettings(part *partition.Partition, from origin) (string, error) {
 	if from.group == catalog.SystemGroup {
 		return "", nil // a restore reserves it by its name
@@ -34,11 +44,14 @@ func recordedSettings(part *partition.Partition, from origin) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if !from.reserved && !isFromCatalog {
+	was := catalog.Recorded{Labels: from.labels, SettingsUnknown: true, LabelsUnknown: from.labels == nil, Gone: from.gone}
+	if from.reserved || isFromCatalog {
+		was.Labels = callers.ReservedLabels(was.Labels)
+	}
+	if len(was.Labels) == 0 && !was.Gone {
 		return "", nil
 	}
-	fork := catalog.Group{Labels: callers.ReservedLabels(nil)}
-	return fork.Recorded(), nil
+	return was.Text(), nil
 }
 
 func hasCatalogTables(part *partition.Partition) (bool, error) {
