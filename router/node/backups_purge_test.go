@@ -18,7 +18,7 @@ func TestSlowAPurgeLeavesTheOtherGroupsOfItsTransactionsRestorable(t *testing.T)
 func testAPurgeLeavesTheOtherGroupsOfItsTransactionsRestorable(t *testing.T) {
 	m := cluster(t, 1, 0, shipsTo(t.TempDir()))[0]
 	m.createRegions("n1", "n1")
-	nextPoint := func() *api.ClusterStatus {
+	nextPoint := func() api.ClusterStatus {
 		since := time.Now()
 		return m.untilStatus("the backup has a new point", func(s *api.ClusterStatus) bool { return hasPoint(s) && s.Backup.Point.After(since) })
 	}
