@@ -40,7 +40,8 @@ type Host struct {
 	groups map[uint64]*Group
 	closed bool
 
-	scrubs chan struct{} // full during a Scrub
+	scrubs   chan struct{} // full during a Scrub
+	removals atomic.Uint64
 
 	listingSnapshots sync.RWMutex // held shared while a replica starts or is removed, see unlessListing
 
@@ -395,6 +396,7 @@ func (h *Host) awaitStopped(ctx context.Context, shard uint64) error {
 func (h *Host) RemoveData(ctx context.Context, shard, replica uint64) error {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
+	defer h.removals.Add(1) // one that fails may have taken effect
 	remove := h.nh.SyncRemoveData
 	if g, ok := h.Group(shard); ok && g.replica != replica {
 		// The replica that took its place already runs. SyncRemoveData would require the whole
@@ -411,6 +413,9 @@ func (h *Host) RemoveData(ctx context.Context, shard, replica uint64) error {
 	}
 	return nil
 }
+
+// Removals counts the calls of RemoveData that have ended. The files keep those logs' bytes until a Scrub.
+func (h *Host) Removals() uint64 { return h.removals.Load() }
 
 func (h *Host) fatal(shard uint64, doing string, err error) {
 	err = fmt.Errorf("group %d: %s: %w", shard, doing, err)

@@ -54,6 +54,7 @@ func (n *Node) listSubjects() subject.List {
 		n.authority.LeaseSubject(),
 		n.quotaSubject(),
 		n.diskSubject(),
+		erasure.Leftovers{Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Policies: n.placer}.Subject(),
 		primaries.Subject(primaries.Deps{
 			Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Placer: n.placer,
 			Leadership: n.leadership, Fenced: n.sites.Fenced,
