@@ -40,7 +40,7 @@ func (a *acrossRequest) checkPassage(ctx context.Context, part int, from, to str
 		why = "a placement policy doesn't allow that"
 	}
 	detail := fmt.Sprintf("the group %[2]s would store the params and result of the part in %[1]s; %[3]s. Use a transaction for each group, "+
-		"or give both the same require. If this data may leave, an admin of the cluster can run: lockstep group label %[1]s %[4]s=%[2]s --lifts=allow",
+		"or give both the same require. If this data may leave, an admin of the cluster can add %[2]s to the label %[4]s of %[1]s: see lockstep group label --help",
 		from, to, why, api.SharesWithLabel)
 	return &api.Problem{Code: "policy_forbids", Group: from, Part: new(part), Detail: detail}
 }

@@ -76,5 +76,12 @@ func testATransactionAcrossGroupsKeepsDataAtHome(t *testing.T) {
 	expect("POST", euTransactions, late, 200, `"status":"committed"`)
 	m.answerHas("", "/v1/audit", "lockstep_shares_with=asia,us")
 	m.must("PUT", "/v1/groups/eu/labels", `{"labels": {"lockstep_shares_with": null}}`)
-	expect("POST", euTransactions, strings.Replace(late, "late", "later", 1), 409, "policy_forbids")
+
+	// An application learns of no policy and no node.
+	admin, app := m.grant("", "admin", "admin"), m.grant("", "app", "writer")
+	m.enableAuthentication(admin)
+	refusal := m.answers(app, "POST", euTransactions, bothDeposits(`"id": "app"`, "1"), 409, "policy_forbids", "lockstep_shares_with")
+	if strings.Contains(refusal, "home") || strings.Contains(refusal, "region") {
+		t.Errorf("the refusal shows the policy: %s", refusal)
+	}
 }

@@ -28,7 +28,10 @@ func groupLabel(a *cli.App) *cobra.Command {
 the whole cluster. The label lockstep_access never changes.
 
 Policies know a group by its labels. A change that ends a require for the group's copies
-needs --lifts=allow. "lockstep status" names the copies that must move afterwards.`,
+needs --lifts=allow. "lockstep status" names the copies that must move afterwards.
+
+The label lockstep_shares_with lists the groups that may store this group's parts of
+transactions across groups, whatever it requires. Separate them by commas, or give *.`,
 		Example: `  lockstep group label orders residency=eu
   lockstep group label orders residency- --lifts=allow`,
 		Args: cobra.MinimumNArgs(2),
