@@ -121,7 +121,8 @@ type storm struct {
 	missing  atomic.Int64 // lost packets
 	indexed  bool
 
-	movesCopies bool // the features' group heals and balances
+	residents   *residentTrial // nil: the nodes' version has neither quotas nor residency
+	movesCopies bool           // the features' group heals and balances
 
 	mu       sync.Mutex
 	result   *Storm
@@ -247,6 +248,14 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if features.sql != nil {
 		clients = append(clients, features.transfer)
 	}
+	if s.residents, err = newResidentTrial(ctx, c); err != nil {
+		return err
+	}
+	if s.residents != nil {
+		clients, s.began = append(clients, s.residents.work), time.Now()
+	} else {
+		result.LeftOut = append(result.LeftOut, "this version of Lockstep has neither quotas nor residency")
+	}
 	if s.erasures, err = newErasureTrial(ctx, c); err != nil {
 		return err
 	}
@@ -325,6 +334,14 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 			return err
 		}
 		result.Checks = append(result.Checks, erased...)
+	}
+	if s.residents != nil {
+		cfg.Progress("checking the residency and the quota")
+		resident, err := s.residents.check(ctx)
+		if err != nil {
+			return err
+		}
+		result.Checks = slices.Concat(result.Checks, resident, s.checkSpread(ctx))
 	}
 	if users != nil {
 		apart, err := users.check(ctx, result.Faults["clock"] > 0)
@@ -419,63 +436,4 @@ func (s *storm) checkBusy() check.Result {
 		f.Add("no transfer committed through a shared client")
 	}
 	return f.Result("busy", "%.0f operations per second during the faults", rate)
-}
-
-// recover waits until all nodes are ready, transactions commit, and all copies are present and
-// equal.
-func (s *storm) recover(ctx context.Context) error {
-	s.Progress("all faults have ended: waiting for the recovery")
-	if net := s.cluster.Wire(); net != nil {
-		net.Heal()
-	}
-	return s.awaitEqualCopies(ctx)
-}
-
-// awaitEqualCopies waits until every node is ready and all copies are equal.
-func (s *storm) awaitEqualCopies(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	if err := s.cluster.WaitReady(ctx); err != nil {
-		return err
-	}
-	if err := s.pool.Gaps.AwaitCommit(ctx, 0); err != nil {
-		return err
-	}
-	return await.Until(ctx, "all copies are equal", func(context.Context) error {
-		if err := s.cluster.Fault(); err != nil {
-			return err
-		}
-		return s.equal(ctx)
-	})
-}
-
-// equal compares the copies of every group. It returns an error if some are still missing.
-func (s *storm) equal(ctx context.Context) error {
-	groups := append([]string{s.features.group}, s.across.groups...)
-	if s.erasures != nil {
-		groups = append(groups, s.erasures.group)
-	}
-	if s.deployed != nil {
-		groups = append(groups, s.deployed.group)
-	}
-	for _, group := range groups {
-		if err := s.equalIn(ctx, group); err != nil {
-			return fmt.Errorf("group %s: %w", group, err)
-		}
-	}
-	return nil
-}
-
-func (s *storm) equalIn(ctx context.Context, group string) error {
-	v, err := s.cluster.Client().Verify(ctx, group, compareTime)
-	if err != nil {
-		return err
-	}
-	if len(v.Partitions) < cluster.DefaultNodes {
-		return fmt.Errorf("there are %d copies", len(v.Partitions))
-	}
-	if c := cluster.CheckDigests(v); !c.OK {
-		return errors.New(strings.Join(c.Anomalies, "; "))
-	}
-	return nil
 }

@@ -107,7 +107,7 @@ func stormFaults() []stormFault {
 		{"move", operators, 0, false, withRoom(operate(moveCopy))},
 		{"handover", operators, 0, false, operate(handOverPrimary)},
 		{"task", operators, 0, false, operate(moveTask)},
-		{"renew", operators, 1, false, withRoom(renewOne)},
+		{"renew", operators, 1, false, withRoom(restoringResidents(renewOne))},
 		{"standby", operators, 0, false, operate(renewStandby)},
 		{"promote", operators, 0, false, operate(promoteStandby)},
 		{"demote", operators, 0, false, operate(demotePrimary)},
@@ -224,7 +224,7 @@ func renewOne(ctx context.Context, s *storm, k Stroke) (func() error, string, er
 
 // remove moves a node's copies to other nodes, and removes the node.
 func (s *storm) remove(ctx context.Context, n *cluster.Node) error {
-	if _, err := s.cluster.Request(ctx, "POST", cluster.NodePath(n.Name, "drain"), map[string]bool{"partitions": true}); err != nil {
+	if err := s.evacuate(ctx, n); err != nil {
 		return err
 	}
 	n.MayEnd(true)
@@ -234,4 +234,20 @@ func (s *storm) remove(ctx context.Context, n *cluster.Node) error {
 		n.MayEnd(false)
 	}
 	return err
+}
+
+// evacuate drains a node with its copies. It tries that with the residents first, although only the forbidden node could take them.
+func (s *storm) evacuate(ctx context.Context, n *cluster.Node) error {
+	drain := func() error {
+		_, err := s.cluster.Request(ctx, "POST", cluster.NodePath(n.Name, "drain"), map[string]bool{"partitions": true})
+		return err
+	}
+	err := drain()
+	if _, isRefused := errors.AsType[*cluster.RefusedError](err); !isRefused || !s.residents.areOn(n) {
+		return err
+	}
+	if err := s.residents.leave(ctx, n); err != nil {
+		return err
+	}
+	return drain()
 }

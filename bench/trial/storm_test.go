@@ -85,6 +85,9 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 	if !slices.ContainsFunc(result.Checks, func(c check.Result) bool { return c.Name == "erased_values_gone" }) {
 		t.Errorf("nothing was erased: %q", result.LeftOut)
 	}
+	if !slices.ContainsFunc(result.Checks, func(c check.Result) bool { return c.Name == "residents_stay" }) {
+		t.Errorf("no node was forbidden: %q", result.LeftOut)
+	}
 	if last := result.Checks[len(result.Checks)-1]; last.Name != "backup_restored" {
 		t.Errorf("the backup wasn't restored: %q", result.LeftOut)
 	}

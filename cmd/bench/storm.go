@@ -29,6 +29,8 @@ clients use topics, timers, files, imports and SQL while schema changes convert 
 With --auth, a deployed application commits in a fifth group, while good and broken
 versions of it roll out. With --mirror, a mirror follows the fourth group. One more group
 is erased again and again, and its deleted values must be in no node's files.
+A policy keeps another group and its fork off one node, whose files must not have their
+data. That group's quota is reached and lifted again and again.
 The nodes ship their logs throughout. At the end, the backup is restored into a new node.
 
 The transfers come from --connections, and from 38 callers that share Go clients, which
