@@ -59,10 +59,10 @@ var plants = []struct {
 		Was: "refusal := bk.mayStage(ctx, s)",
 		Is:  `refusal := bk.mayStage(ctx, s); if planted == "stage" { refusal = nil }`,
 	}, "staged abroad: "},
-	{planted.Bug{ // A drain ignores require.
+	{planted.Bug{ // A drain ignores require. The bug must be in the question, because a drain asks it twice: to choose, and to check the move.
 		Name: "drain", File: "router/node/plan/place.go",
-		Was: `n, refused := c.best(c.question(g, from), "")`,
-		Is:  `q := c.question(g, from); if planted == "drain" { q.Policies = q.Policies.Without("residency") }; n, refused := c.best(q, "")`,
+		Was: "q.From, q.Standby = at.Name, old.Standby",
+		Is:  `q.From, q.Standby = at.Name, old.Standby; if planted == "drain" { q.Policies = q.Policies.Without("residency") }`,
 	}, "stored abroad: "},
 	{planted.Bug{ // An erasure forgets a staged backup.
 		Name: "unsent", File: "router/node/internal/erasure/backups.go",
