@@ -38,7 +38,7 @@ func (l *life) fillDisk() {
 		}
 		return nil
 	}))
-	o.wantRefusal("a new group on the full disk of "+m.name, func(ctx context.Context, c *client.Client) error {
+	o.wantRefusal("a new group on the full disk of "+m.name, "no_room", func(ctx context.Context, c *client.Client) error {
 		_, err := c.CreateGroup(ctx, client.Group{Name: "crowded", Nodes: []string{m.name}, OverrulePolicy: true})
 		return err
 	})

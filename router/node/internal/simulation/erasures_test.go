@@ -262,37 +262,28 @@ func (e *eraser) checkGone(group string, status api.Erasure) {
 }
 
 // filesWith returns all files of the machine that have a value. It decodes logs and stores.
-func (m *machine) filesWith(value string) ([]string, error) {
+// It goes on after an error, so that a file that is being written can't hide the others.
+func (m *machine) filesWith(value string) (files []string, failed error) {
 	folder := m.snapshot()
 	defer os.RemoveAll(folder)
-	files, err := takeStatesWith(folder, value)
-	if err != nil {
-		return nil, err
+	add := func(found []string, err error) {
+		files, failed = append(files, found...), errors.Join(failed, err)
 	}
-	inLogs, err := txlogtest.Search(filepath.Join(folder, datadir.RaftDir), []byte(value))
-	if err != nil {
-		return nil, err
-	}
-	files = append(files, inLogs...)
-	if err := removeTermFiles(folder); err != nil {
-		return nil, err
-	}
+	add(takeStatesWith(folder, value))
+	add(txlogtest.Search(filepath.Join(folder, datadir.RaftDir), []byte(value)))
+	add(nil, removeTermFiles(folder))
 	stores, err := filepath.Glob(filepath.Join(folder, "checks", "*.data"))
-	if err != nil {
-		return nil, err
-	}
+	add(nil, err)
 	for _, name := range []string{datadir.GroupsDir, datadir.AsideDir, datadir.RestoresDir, "duplicate"} {
 		stores = append(stores, filepath.Join(folder, name))
 	}
 	for _, states := range stores {
-		inStores, err := storescan.Search(nil, states, []byte(value))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
+		if found, err := storescan.Search(nil, states, []byte(value)); !errors.Is(err, fs.ErrNotExist) {
+			add(found, err)
 		}
-		files = append(files, inStores...)
 	}
-	inOthers, err := plainFilesWith(folder, append(stores, filepath.Join(folder, datadir.RaftDir)), value)
-	return append(files, inOthers...), err
+	add(plainFilesWith(folder, append(stores, filepath.Join(folder, datadir.RaftDir)), value))
+	return files, failed
 }
 
 // plainFilesWith returns the files outside the decoded folders that have a value.

@@ -111,13 +111,19 @@ func (m *machine) searchStaged(data, step string) {
 	}
 }
 
-// wantRefusal sends a request that must fail.
-func (o *operator) wantRefusal(what string, send func(context.Context, *client.Client) error) {
-	err := o.request(send)
-	if err == nil {
-		o.fail(errors.New("not refused: " + what))
-	}
-	o.tell("%s is refused: %v", what, err)
+// wantRefusal sends a request that must fail with a code. Any other error proves nothing, so the request is then repeated.
+func (o *operator) wantRefusal(what, code string, send func(context.Context, *client.Client) error) {
+	o.until(what+" is refused with "+code, func() error {
+		err := o.request(send)
+		if err == nil {
+			o.fail(errors.New("not refused: " + what))
+		}
+		o.tell("%s is refused: %v", what, err)
+		if client.HasCode(err, code) {
+			return nil
+		}
+		return err
+	})
 	o.searchAbroad(what)
 }
 
@@ -131,7 +137,7 @@ func (l *life) forkAbroad() {
 	voters := l.voters(o.status(), originalGroup)
 	abroad := filter(l.machinesIn(voters[0].site), isAbroad)
 
-	o.wantRefusal(fmt.Sprintf("a copy of %s on %s", originalGroup, abroad[0]), func(ctx context.Context, c *client.Client) error {
+	o.wantRefusal(fmt.Sprintf("a copy of %s on %s", originalGroup, abroad[0]), "policy_forbids", func(ctx context.Context, c *client.Client) error {
 		_, err := c.AddPartition(ctx, originalGroup, client.Partition{Node: abroad[0].name}, true)
 		return err
 	})
