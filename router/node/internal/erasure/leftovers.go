@@ -12,8 +12,12 @@ import (
 	"lockstep/txlog"
 )
 
-// leftoversPause lets the removals of several copies share one scrub.
-const leftoversPause = 3 * time.Second
+const (
+	// leftoversPause lets the removals of several copies share one scrub.
+	leftoversPause = 3 * time.Second
+	// longestRetryPause applies to a failure that only an operator can end.
+	longestRetryPause = 6 * time.Hour
+)
 
 // Leftovers removes the bytes of former copies from a node that a policy excludes. All groups share the files
 // of the log, so those keep the entries of a removed copy until they are scrubbed.
@@ -42,29 +46,34 @@ func (l Leftovers) Subject() subject.Subject {
 func (l Leftovers) run() {
 	ctx := l.Self.Ctx
 	var hasScrubbed bool
-	var covered uint64 // the removals before the last scrub
+	var covered uint64            // the removals before the last scrub
+	var harmless *catalog.Catalog // the last one that excluded this node from no group
+	retry := retryPause
 	for process.Sleep(ctx, leftoversPause); ctx.Err() == nil; process.Sleep(ctx, leftoversPause) {
-		removals := l.Replicas.Logs().Removals()
-		if hasScrubbed && removals == covered {
+		cat, removals := l.Catalog.Current(), l.Replicas.Logs().Removals()
+		isClean := hasScrubbed && removals == covered
+		if isClean || cat == harmless || !l.Self.Meter.Spares(ctx, 0) { // a scrub writes files
 			continue
 		}
-		shards := l.excludedShards()
-		if len(shards) == 0 || !l.Self.Meter.Spares(ctx, 0) { // a scrub writes files
+		shards := l.excludedShards(cat)
+		if len(shards) == 0 {
+			harmless = cat
 			continue
 		}
 		err := l.Replicas.Logs().Scrub(ctx, shards...)
 		if err == nil {
 			hasScrubbed, covered = true, removals
+			retry = retryPause
 		} else if ctx.Err() == nil {
-			l.Self.Log.Warn("this node may still have bytes of a copy that a policy excludes; retrying", "reason", err)
-			process.Sleep(ctx, retryPause)
+			l.Self.Log.Warn("this node may still have bytes of a copy that a policy excludes; retrying", "reason", err, "wait", retry)
+			process.Sleep(ctx, retry)
+			retry = min(2*retry, longestRetryPause)
 		}
 	}
 }
 
 // excludedShards returns the shards of the groups whose data this node must not store.
-func (l Leftovers) excludedShards() (shards []uint64) {
-	cat := l.Catalog.Current()
+func (l Leftovers) excludedShards(cat *catalog.Catalog) (shards []uint64) {
 	if len(cat.Policies) == 0 {
 		return nil
 	}
