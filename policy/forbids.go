@@ -135,13 +135,18 @@ type possible struct {
 	failure        string
 }
 
-func (p *Policy) possibilities(l *lang.Logic, g *Group, n *Node, now time.Time) (all possible) {
+func (p *Policy) possibilities(l *lang.Logic, g *Group, n *Node, now time.Time) possible {
+	return combine(l, func(part *lang.Logic) possible { return p.possibleValues(part, g, n, now) })
+}
+
+// combine returns the results of a condition, given those of its parts without a connective.
+func combine(l *lang.Logic, resultsOf func(*lang.Logic) possible) (all possible) {
 	if l.Connective == lang.NoConnective {
-		return p.possibleValues(l, g, n, now)
+		return resultsOf(l)
 	}
 	var parts []possible
 	for _, part := range l.Parts {
-		result := p.possibilities(part, g, n, now)
+		result := combine(part, resultsOf)
 		parts = append(parts, result)
 		if all.failure == "" {
 			all.failure = result.failure

@@ -46,6 +46,9 @@ func (p *Policy) noteMisreadings(env *lang.Env) {
 		for _, src := range x.survey.Conversions {
 			found = append(found, conversionMistake(env, src))
 		}
+		if p.hasLoophole(x) {
+			found = append(found, loophole)
+		}
 		for _, detail := range found {
 			if detail == "" {
 				continue
