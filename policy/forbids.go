@@ -14,6 +14,8 @@ type Ban struct {
 	Policy  string
 	Require string // the expression that excludes the node
 	Failure string // set if the expression fails for the node
+	// Unproven is set by Lifted if it has found no such node, but couldn't try all.
+	Unproven bool
 }
 
 func (b *Ban) String() string {

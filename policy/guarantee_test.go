@@ -79,3 +79,20 @@ func TestPoliciesWithTooManyKindsOfGroupsAreTakenToMeet(t *testing.T) {
 		}
 	}
 }
+
+func TestAForkDoesNotEscapeToANodeThatJoinsLater(t *testing.T) {
+	s := newStory(t)
+	nodes := []Node{regionNode("n1", "eu")}
+	for _, p := range []*Policy{
+		s.copyPolicy(t, "p", `groups: "group.name.startsWith('bank')",`, "node.labels.region != 'us'"),
+		s.copyPolicy(t, "p", "", "!group.name.startsWith('bank') || node.labels.region != 'us'"),
+	} {
+		set := s.set.With(p)
+		if ban := set.Lifted(set, Group{Name: "bank"}, Group{Name: "staging"}, nodes, noon); ban == nil || ban.Unproven {
+			t.Errorf("%s: the fork staging gets %v", p.Require, ban)
+		}
+		if ban := set.Lifted(set, Group{Name: "bank"}, Group{Name: "bank-copy"}, nodes, noon); ban != nil && !ban.Unproven {
+			t.Errorf("%s: the fork bank-copy gets %v", p.Require, ban)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -237,18 +238,27 @@ func typicalInputs(s lang.Survey) (inputs []*Input) {
 // precedes its policy, or the other way round. groups are those that exist. Without them, two different
 // conditions on groups are taken to mean different groups. An empty name stands for all policies.
 func (s *Set) Displacements(name string, groups []Group) (found []string) {
-	list := s.Policies()
-	for i, winner := range list {
-		for _, loser := range list[i+1:] {
-			if name != "" && winner.Name != name && loser.Name != name {
-				continue
-			}
-			if lost := winner.lacks(loser); lost != nil && overlap(winner, loser, groups) {
-				found = append(found, displacement(winner, loser, lost))
-			}
+	for winner, loser := range s.rivals(name) {
+		if lost := winner.lacks(loser); lost != nil && overlap(winner, loser, groups) {
+			found = append(found, displacement(winner, loser, lost))
 		}
 	}
 	return found
+}
+
+// rivals yields each pair with the named policy, or all pairs without a name. The first precedes the second.
+func (s *Set) rivals(name string) iter.Seq2[*Policy, *Policy] {
+	return func(yield func(winner, loser *Policy) bool) {
+		list := s.Policies()
+		for i, winner := range list {
+			for _, loser := range list[i+1:] {
+				isAsked := name == "" || winner.Name == name || loser.Name == name
+				if isAsked && !yield(winner, loser) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // overlap reports whether two policies apply to one task of one group.

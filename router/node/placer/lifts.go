@@ -47,7 +47,11 @@ func (pl *Placer) liftsOfPolicy(cat *catalog.Catalog, name string, next *policy.
 }
 
 func liftText(group string, ban *policy.Ban) string {
-	return fmt.Sprintf("the data of %s may then go to nodes that the policy %s now excludes with %s", group, ban.Policy, ban.Require)
+	text := fmt.Sprintf("the data of %s may then go to nodes that the policy %s now excludes with %s", group, ban.Policy, ban.Require)
+	if ban.Unproven {
+		text += " (the check can't rule that out)"
+	}
+	return text
 }
 
 func unknownLift(name string) string {
