@@ -2,8 +2,6 @@ package placer
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,9 +15,6 @@ import (
 
 // maxNamedLifts limits the groups that a refusal names.
 const maxNamedLifts = 5
-
-// abortOtherLabels is the abort code for a change that is based on an outdated group.
-const abortOtherLabels = "changed_meanwhile"
 
 // catalogNodes describes the nodes for checks that ignore their state.
 func catalogNodes(cat *catalog.Catalog) (nodes []policy.Node) {
@@ -71,13 +66,12 @@ func checkConsent(lifts []string, consent api.Consent, dryRun bool) error {
 }
 
 // ChangeGroupLabels sets and removes labels of a group.
-func (pl *Placer) ChangeGroupLabels(ctx context.Context, change api.LabelChange) (api.GroupLabels, error) {
-	for {
-		result, err := pl.tryLabels(ctx, change)
-		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != abortOtherLabels || ctx.Err() != nil {
-			return result, err
-		}
-	}
+func (pl *Placer) ChangeGroupLabels(ctx context.Context, change api.LabelChange) (result api.GroupLabels, err error) {
+	err = whileStale(ctx, func() (err error) {
+		result, err = pl.tryLabels(ctx, change)
+		return err
+	})
+	return result, err
 }
 
 func (pl *Placer) tryLabels(ctx context.Context, change api.LabelChange) (api.GroupLabels, error) {
@@ -110,7 +104,7 @@ func (pl *Placer) tryLabels(ctx context.Context, change api.LabelChange) (api.Gr
 	if err := checkConsent(result.Lifts, change.Lifts, change.DryRun); err != nil || change.DryRun {
 		return result, err
 	}
-	tx, err := putLabels(g, labels)
+	tx, err := putLabels(cat, g, labels)
 	if err != nil {
 		return result, err
 	}
@@ -142,14 +136,13 @@ func changedLabels(old map[string]string, change map[string]*string) (map[string
 }
 
 // putLabels returns the transaction that stores labels if the group's row has not changed since it was read.
-func putLabels(g catalog.Group, labels map[string]string) ([]byte, error) {
-	type step map[string]any
-	return json.Marshal(map[string]any{
-		"steps": []step{
+func putLabels(basis *catalog.Catalog, g catalog.Group, labels map[string]string) ([]byte, error) {
+	return ifRulesStay(basis, transaction{
+		Steps: []step{
 			{"get": step{"table": "groups", "key": []string{"params.name"}, "as": "g", "optional": true}},
-			{"require": step{"expr": "g != null && g._revision == params.revision", "code": abortOtherLabels}},
+			{"require": step{"expr": "g != null && g._revision == params.revision", "code": catalog.CodeStale}},
 			{"update": step{"table": "groups", "key": []string{"params.name"}, "set": step{"labels": "params.labels"}}},
 		},
-		"params": map[string]any{"name": g.Name, "revision": g.Revision, "labels": labels},
+		Params: map[string]any{"name": g.Name, "revision": g.Revision, "labels": labels},
 	})
 }

@@ -74,7 +74,15 @@ func policyStatus(row catalog.Policy, c *compiled, stale bool) api.PolicyStatus 
 }
 
 // PutPolicy validates a policy and stores it in the catalog.
-func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyResult, error) {
+func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (result api.PolicyResult, err error) {
+	err = whileStale(ctx, func() (err error) {
+		result, err = pl.tryPut(ctx, put)
+		return err
+	})
+	return result, err
+}
+
+func (pl *Placer) tryPut(ctx context.Context, put api.PolicyPut) (api.PolicyResult, error) {
 	result := api.PolicyResult{Policy: put.Name, DryRun: put.DryRun}
 	p, problems := pl.policies.compiler.Read(put.Document)
 	if problems != nil {
@@ -139,7 +147,7 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 		result.Version, result.Created, result.Changed = row.Version, !there, !same
 		return result, nil
 	}
-	tx, err := putPolicy(put.Name, string(doc), put.Only)
+	tx, err := putPolicy(cat, put.Name, string(doc), put.Only)
 	if err != nil {
 		return result, err
 	}
@@ -161,6 +169,10 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 
 // DeletePolicy deletes a policy from the catalog.
 func (pl *Placer) DeletePolicy(ctx context.Context, name string, only api.Precondition, lifts api.Consent) error {
+	return whileStale(ctx, func() error { return pl.tryDelete(ctx, name, only, lifts) })
+}
+
+func (pl *Placer) tryDelete(ctx context.Context, name string, only api.Precondition, lifts api.Consent) error {
 	if err := pl.Catalog.CatchUp(ctx); err != nil {
 		return err
 	}
@@ -171,7 +183,7 @@ func (pl *Placer) DeletePolicy(ctx context.Context, name string, only api.Precon
 	if err := checkConsent(pl.liftsOfPolicy(cat, name, pl.PolicySet().Without(name)), lifts, false); err != nil {
 		return err
 	}
-	tx, err := deletePolicy(name, only)
+	tx, err := deletePolicy(cat, name, only)
 	if err != nil {
 		return err
 	}
@@ -183,11 +195,10 @@ func (pl *Placer) DeletePolicy(ctx context.Context, name string, only api.Precon
 }
 
 // putPolicy returns the transaction that stores a policy.
-func putPolicy(name, document string, only api.Precondition) ([]byte, error) {
-	type step map[string]any
+func putPolicy(basis *catalog.Catalog, name, document string, only api.Precondition) ([]byte, error) {
 	expr, version := catalog.Precondition(only)
-	return json.Marshal(map[string]any{
-		"steps": []step{
+	return ifRulesStay(basis, transaction{
+		Steps: []step{
 			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
 			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
 			{"scan": step{"table": "policies", "count": true, "as": "policies_there", "limit": policy.MaxPolicies + 1}},
@@ -199,23 +210,22 @@ func putPolicy(name, document string, only api.Precondition) ([]byte, error) {
 				}}}},
 			}},
 		},
-		"params": map[string]any{"name": name, "document": document, "match": version},
-		"return": "{'created': t == null, 'changed': t == null || t.document != params.document}",
+		Params: map[string]any{"name": name, "document": document, "match": version},
+		Return: "{'created': t == null, 'changed': t == null || t.document != params.document}",
 	})
 }
 
 // deletePolicy returns the transaction that deletes a policy.
-func deletePolicy(name string, only api.Precondition) ([]byte, error) {
-	type step map[string]any
+func deletePolicy(basis *catalog.Catalog, name string, only api.Precondition) ([]byte, error) {
 	expr, version := catalog.Precondition(only)
-	return json.Marshal(map[string]any{
-		"steps": []step{
+	return ifRulesStay(basis, transaction{
+		Steps: []step{
 			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
 			{"require": step{"expr": "t != null", "code": abortNoPolicy}},
 			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
 			{"delete": step{"table": "policies", "key": []string{"params.name"}}},
 		},
-		"params": map[string]any{"name": name, "match": version},
+		Params: map[string]any{"name": name, "match": version},
 	})
 }
 
