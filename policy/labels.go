@@ -6,9 +6,30 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"lockstep/engine/schema/tree"
 )
+
+// CheckLabels refuses labels that exceed the limits. stored are those that they replace; what these exceed may stay.
+func CheckLabels(labels, stored map[string]string) error {
+	if len(labels) > max(MaxLabels, len(stored)) {
+		return fmt.Errorf("there may be at most %d labels: remove some", MaxLabels)
+	}
+	isPlain := func(text string) bool {
+		hasControls := strings.ContainsFunc(text, func(r rune) bool { return r < 0x20 || r == 0x7f })
+		return len(text) <= MaxLabelBytes && utf8.ValidString(text) && !hasControls
+	}
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		if old, has := stored[name]; has && old == labels[name] {
+			continue
+		}
+		if name == "" || !isPlain(name) || !isPlain(labels[name]) {
+			return fmt.Errorf("correct the label %.40q: a name has 1 to %d bytes and a value at most as many, without control characters", name, MaxLabelBytes)
+		}
+	}
+	return nil
+}
 
 // labelTest finds a label that is only asked for, as in 'ssd' in node.labels.
 var labelTest = regexp.MustCompile(`['"]([^'"]+)['"]\s*in\s+node\.labels\s*($|[^.\[\s])`)

@@ -48,6 +48,9 @@ const (
 
 	// MaxLabels limits the labels of a node, group or task.
 	MaxLabels = 64
+
+	// MaxLabelBytes limits the name and the value of a label of a group or task.
+	MaxLabelBytes = 255
 )
 
 // documentLimits limits the parsing of a document.

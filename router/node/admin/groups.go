@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/engine"
+	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
@@ -38,6 +39,9 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 	}
 	if _, ok := cat.Group(spec.Name); ok {
 		return adm.existing(ctx, cat, spec)
+	}
+	if err := policy.CheckLabels(spec.Labels, nil); err != nil { // not in CheckSpec, because a restore keeps the labels that were stored
+		return api.GroupStatus{}, false, api.Invalid("/labels", err.Error())
 	}
 	adm.Monitor.AskSilent(cat)
 	created := spec

@@ -124,13 +124,11 @@ func changedLabels(old map[string]string, change map[string]*string) (map[string
 			labels[name] = *value
 		}
 	}
-	switch {
-	case labels[callers.ReservedLabel] != old[callers.ReservedLabel]:
+	if labels[callers.ReservedLabel] != old[callers.ReservedLabel] {
 		return nil, api.Invalid("/labels/"+callers.ReservedLabel, "this label never changes, because it decides who may read the group")
-	case len(labels) > policy.MaxLabels && len(labels) > len(old):
-		return nil, api.Invalid("/labels", fmt.Sprintf("a group has at most %d labels: remove some", policy.MaxLabels))
-	case change[""] != nil:
-		return nil, api.Invalid("/labels", "a label needs a name")
+	}
+	if err := policy.CheckLabels(labels, old); err != nil {
+		return nil, api.Invalid("/labels", err.Error())
 	}
 	return labels, nil
 }
