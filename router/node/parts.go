@@ -114,7 +114,7 @@ func (n *Node) wire() (err error) {
 	n.certs = certs.New(certs.Deps{Self: n.self, Hooks: hooks{n}}, n.certificates)
 	n.joiner = join.New(join.Deps{
 		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas,
-		Monitor: n.monitor, Admin: n.admin, Strangers: n.check,
+		Monitor: n.monitor, Admin: n.admin, Placer: n.placer, Audit: n.authority, Strangers: n.check,
 	})
 	n.backups, err = backup.New(backup.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,

@@ -15,6 +15,7 @@ import (
 	"lockstep/router/node/internal/salvage"
 	"lockstep/router/node/internal/shipping"
 	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/join"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/repair"
@@ -73,8 +74,11 @@ func (n *Node) placementSubject() subject.Subject {
 				return n.placer.ExplainLocal(ctx, []byte(q.Document))
 			},
 		},
+		Report:        n.joiner.ReportLabels,
 		PrimaryReport: n.placer.AddToReport,
-		Troubles:      func(c subject.Cluster) []api.Trouble { return n.placer.Troubles(c.Catalog) },
+		Troubles: func(c subject.Cluster) []api.Trouble {
+			return append(n.placer.Troubles(c.Catalog), join.LabelTroubles(c.Reports)...)
+		},
 	}
 }
 

@@ -9,6 +9,8 @@
 //
 // Until it is admitted, the node tells clients what it waits for (lobby.go).
 //
+// A restart updates the node's entry. A change of its labels is audited, and ends no ban of a policy (labels.go).
+//
 // A node joins again if a recovery of the catalog has lost its admission (again.go).
 //
 // With TLS, a node must join under the name in its certificate, and its id then belongs to that

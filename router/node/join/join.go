@@ -288,6 +288,7 @@ func (jn *Joiner) FindPeers(ready <-chan struct{}) {
 func (jn *Joiner) UpdateSelf(ctx context.Context, sys *replica.Replica) error {
 	req := jn.introduction()
 	req.Replace = false // applies only to joining
+	req.Labels = jn.ownLabels()
 	row, ok := jn.Catalog.Current().Node(jn.Self.ID)
 	if ok && row.Name == req.Name && row.HTTP == req.HTTP &&
 		row.Raft == req.Raft && row.Version == req.Version && maps.Equal(row.Configured, req.Labels) {
@@ -299,6 +300,16 @@ func (jn *Joiner) UpdateSelf(ctx context.Context, sys *replica.Replica) error {
 	if sys.State.Compiled() == nil {
 		return nil // the leader has not applied the catalog's schema yet
 	}
+	if ok && !maps.Equal(row.Configured, jn.Self.Config.Labels) {
+		if err := jn.Catalog.CatchUp(ctx); err != nil { // a policy may have come while this node was away
+			return err
+		}
+		req.Labels = jn.ownLabels()
+		row, ok = jn.Catalog.Current().Node(jn.Self.ID)
+	}
 	_, err := jn.register(ctx, sys, &req)
+	if err == nil && ok && !maps.Equal(row.Configured, req.Labels) {
+		jn.recordLabels(row, req.Labels)
+	}
 	return err
 }

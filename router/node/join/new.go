@@ -2,7 +2,9 @@ package join
 
 import (
 	"context"
+	"sync/atomic"
 
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
@@ -15,6 +17,7 @@ import (
 // Joiner makes this node a member of a cluster and admits other nodes.
 type Joiner struct {
 	Deps
+	refusedLabels atomic.Pointer[map[string]string] // see labelsSubject
 }
 
 // New returns the node's Joiner.
@@ -29,6 +32,8 @@ type Deps struct {
 	Replicas Replicas
 	Monitor  Monitor
 	Admin    Admin
+	Placer   Placer
+	Audit    Audit
 	// Strangers may be nil.
 	Strangers Strangers
 }
@@ -53,6 +58,7 @@ type Peers interface {
 // Catalog is implemented by catalog.Store.
 type Catalog interface {
 	Apply(ctx context.Context, sys catalog.Executor, doc map[string]any) error
+	CatchUp(ctx context.Context) error
 	ClusterFormat() uint32
 	Current() *catalog.Catalog
 	NameOf(id uint64) (string, bool)
@@ -78,4 +84,14 @@ type Monitor interface {
 // Admin is implemented by admin.Admin.
 type Admin interface {
 	Change(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error)
+}
+
+// Placer is implemented by placer.Placer.
+type Placer interface {
+	LabelsAtRestart(cat *catalog.Catalog, row catalog.Node, configured map[string]string) (labels map[string]string, kept []string)
+}
+
+// Audit is implemented by auth.Authority.
+type Audit interface {
+	End(a api.Action)
 }

@@ -19,6 +19,7 @@
 // Some nodes must not store a group's data (guarantee.go). Copies that are there anyway are reported
 // (misplaced.go). A change of a policy or of a group's labels that ends such a ban needs consent (lifts.go),
 // and is stored only if no other came between its check and its write (checked.go).
+// A node's restart doesn't end a ban by changing or dropping a label (relabel.go).
 // Labels are in the catalog, so schema changes, holds, erasures and failovers don't touch them. Only an admin of
 // the cluster changes them, so no tenant escapes a policy. A restore writes its policies without these checks.
 //
