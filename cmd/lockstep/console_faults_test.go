@@ -93,7 +93,7 @@ func (v *viewer) consoleReversal(info dev.Info) {
 	v.open("#/groups/bank")
 	v.press("button[data-do=handover]:not([data-node=n2])")
 	v.sees("dialog .warning", warning)
-	v.sees("dialog code", "lockstep group release bank")
+	v.sees("dialog p", "until you release it")
 	v.reaches("dialog button.main", `e.click(); window.progressShown = document.querySelector("progress").checkVisibility()`)
 	v.equals("progressShown", "true")
 	v.sees("dialog .done", " primary")
@@ -101,6 +101,52 @@ func (v *viewer) consoleReversal(info dev.Info) {
 	v.audit("handover")
 	v.press("dialog button")
 	must(v.t, "policy", "delete", "home", server)
+}
+
+// consoleRelease ends the pin of that handover.
+func (v *viewer) consoleRelease(info dev.Info) {
+	v.open("#/groups/bank")
+	v.completes("button[data-do=unpin]", "The primary of bank is released")
+	v.waits("the pin is gone", `!document.querySelector("[data-do=unpin]")`)
+	if status := must(v.t, "group", "get", "bank", "-o", "json", "--server", addresses(info)); strings.Contains(status, `"pinned"`) {
+		v.t.Errorf("the primary is still pinned: %s", status)
+	}
+}
+
+// consoleLifts ends a require by an edit, and another by deleting the policy.
+func (v *viewer) consoleLifts(info dev.Info) {
+	const document = `{policy: near, task: copy, require: [%s]}`
+	const notFar, notRemote, notAway = `"node.name != 'far'"`, `"node.name != 'remote'"`, `"node.name != 'away'"`
+	server := "--server=" + addresses(info)
+	store := func(require string) {
+		must(v.t, "policy", "apply", tempFile(v.t, "near.yaml", fmt.Sprintf(document, require)), "--lifts=allow", server)
+	}
+	stays := func(text string) {
+		if stored := must(v.t, "policy", "get", "near", server); !strings.Contains(stored, text) {
+			v.t.Errorf("the policy lacks %s:\n%s", text, stored)
+		}
+	}
+	store(notFar + ", " + notRemote)
+	v.open("#/policies/near")
+	v.waits("the document", `document.querySelector("#policy")?.value.includes("remote")`)
+	v.write("#policy", fmt.Sprintf(document, notRemote))
+	v.press("main form button.main")
+	v.sees("dialog p", "now excludes with node.name != 'far'")
+	v.audit("lifts")
+	v.press("dialog [data-do=close]")
+	stays("far")
+	v.completes("main form button.main", "The policy is applied")
+
+	v.press("button[data-do=delete]")
+	v.press("dialog button.main")
+	v.sees("dialog p", "now excludes with node.name != 'remote'")
+	store(notAway) // a colleague's change, which the open dialog doesn't show
+	v.press("dialog button.main")
+	v.sees("dialog p", "now excludes with node.name != 'away'")
+	stays("away")
+	v.press("dialog button.main")
+	v.sees("dialog .done", "is deleted")
+	v.press("dialog button")
 }
 
 // consoleKill watches a node die, first from another node's page and then from its own.

@@ -225,6 +225,8 @@ func TestSlowTheConsoleInABrowser(t *testing.T) {
 	v.consolePreview()
 	v.consolePolicies()
 	v.consoleReversal(info)
+	v.consoleRelease(info)
+	v.consoleLifts(info)
 	v.consoleActions()
 	v.consoleBackups()
 	must(t, "token", "create", "Alice", "--role", "reader", "--server", addresses(info))

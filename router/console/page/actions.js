@@ -34,13 +34,20 @@ offer({
     })();
     ask(`Make ${node} primary of ${group}?`, "Hand over", [
       h("p", null, "Running requests finish first, and new ones wait for a few milliseconds. No request is refused."),
-      h("p", null, "From format 10 on, the primary is then pinned to this node. To end that, run ", h("code", null, `lockstep group release ${group}`), "."), warning,
+      h("p", null, "From format 10 on, the primary is then pinned to this node until you release it."), warning,
     ], async () => {
       const done = await call("POST", path("groups", group, "primary"), { body: { node } });
       await warn(); // scores can depend on which node is primary
       return done.changed ? `${node} is primary of ${group}. Requests waited ${Math.max(1, Math.round(done.pause_ms))} ms.` : `${node} was already primary.`;
     });
   },
+
+  unpin: ({ group, node }) => ask(`Release the primary of ${group}?`, "Release", [
+    h("p", null, `A handover has pinned it to ${node}. After the release, the cluster may move it to spread the primaries.`),
+  ], async () => {
+    await call("DELETE", path("groups", group, "primary"));
+    return `The primary of ${group} is released.`;
+  }),
 
   move: ({ group, node, free }) => place(group, free, `Move the copy of ${group} from ${node}`, "Move", `The copy on ${node} is removed when the new one has all data and a vote. Transactions continue.`, node),
   add: ({ group, free }) => place(group, free, `Add a copy of ${group}`, "Add", "The node gets all data, and then a vote. Transactions continue."),
@@ -54,7 +61,7 @@ offer({
     try {
       return await remove("");
     } catch (refused) {
-      askToLift(refused, "Delete", () => remove("?lifts=allow"));
+      askToLift(refused, "Delete", remove);
     }
   }),
 

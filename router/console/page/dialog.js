@@ -70,11 +70,19 @@ export function ask(title, go, words, run) {
   (start || close).focus();
 }
 
-// askToLift asks for the consent to end a require of a policy, and then calls run. It throws any other refusal again.
-export function askToLift(refused, go, run) {
+// askToLift asks for the consent to end a require of a policy, and then calls send with the query that gives it.
+// It throws any other refusal again.
+export function askToLift(refused, go, send) {
   if (refused.problem?.code !== "lifts_require") throw refused;
   const [harm] = refused.problem.detail.split(". To accept that");
-  ask("End a requirement?", go + " anyway", [h("p", null, `If you go on, ${harm}.`)], run);
+  ask("End a requirement?", go + " anyway", [h("p", null, `If you go on, ${harm}.`)], async () => {
+    try {
+      return await send(""); // the consent is for what was shown, and the dialog may have been open for long
+    } catch (again) {
+      const isAsShown = again.problem?.detail === refused.problem.detail;
+      return isAsShown ? send("?lifts=allow") : askToLift(again, go, send);
+    }
+  });
 }
 
 /**

@@ -64,7 +64,7 @@ function copies(body, name) {
       fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), !status.outdated && act("add", "Add a copy …", "", { group: name, free }, "small end")),
         h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "copies" },
           h("thead", null, h("tr", null, ["Node", "Role", "Status", "Revision", "Lag", "Actions"].map((t, i) => h("th", { scope: "col", class: i === 3 && "number" }, t)))),
-          h("tbody", null, g.partitions.map(p => copyRow(name, p, status.nodes.find(n => n.name === p.node)?.status === "available", free, now))))));
+          h("tbody", null, g.partitions.map(p => copyRow(g, p, status.nodes.find(n => n.name === p.node)?.status === "available", free, now))))));
       plots.draw((minutes, times) => {
         past([name], minutes);
         return [[{ name: "", values: rates([name], times), now }],
@@ -76,12 +76,13 @@ function copies(body, name) {
   };
 }
 
-function copyRow(group, p, inService, free, rate) {
-  const data = { group, node: p.node }, joins = p.role === "joining";
+function copyRow(g, p, inService, free, rate) {
+  const data = { group: g.name, node: p.node }, joins = p.role === "joining";
   return h("tr", null, h("th", { scope: "row" }, h("a", { href: to("nodes", p.node) }, p.node)), h("td", null, role(p)), h("td", null, calm(joins && inService ? "joining" : p.status)),
     h("td", { class: "number" }, number(p.revision)), h("td", null, p.kind !== "witness" && lag(p), h("small", null, behind(p, rate))),
     h("td", null, h("div", { class: "buttons" },
       inService && p.status === "available" && p.role !== "primary" && p.votes && !["witness", "standby"].includes(p.kind) && act("handover", "Make primary …", p.node, data),
+      g.pinned === p.node && act("unpin", "Release the pin …", p.node, data),
       p.kind !== "witness" && !joins && p.status !== "unknown" && act("move", "Move …", p.node, { ...data, free }))));
 }
 

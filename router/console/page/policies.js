@@ -87,8 +87,8 @@ function editor(page, name, state) {
       try {
         return await store("");
       } catch (refused) {
-        askToLift(refused, "Apply", async () => {
-          fill(place, await store("?lifts=allow"));
+        askToLift(refused, "Apply", async query => {
+          fill(place, await store(query));
           why.ask();
           return "The policy is applied.";
         });
