@@ -91,7 +91,7 @@ func TestAForkDoesNotEscapeToANodeThatJoinsLater(t *testing.T) {
 		if ban := set.Lifted(set, Group{Name: "bank"}, Group{Name: "staging"}, nodes, noon); ban == nil || ban.Unproven {
 			t.Errorf("%s: the fork staging gets %v", p.Require, ban)
 		}
-		if ban := set.Lifted(set, Group{Name: "bank"}, Group{Name: "bank-copy"}, nodes, noon); ban != nil && !ban.Unproven {
+		if ban := set.Lifted(set, Group{Name: "bank"}, Group{Name: "bank-copy"}, nodes, noon); ban != nil {
 			t.Errorf("%s: the fork bank-copy gets %v", p.Require, ban)
 		}
 	}

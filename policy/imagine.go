@@ -44,9 +44,9 @@ func imaginedNodes(nodes []Node, policies []*Policy, groups ...Group) (all []Nod
 	return all, isComplete && len(others) < maxImagined
 }
 
-// withoutComputation matches the literal texts of a condition, and has. computation matches any other call, or a sum.
+// withoutComputation matches literal texts, has, and calls that only look at the group. computation matches any other call, or a sum.
 var (
-	withoutComputation = regexp.MustCompile(`'[^']*'|"[^"]*"|\bhas\(`)
+	withoutComputation = regexp.MustCompile(`'[^']*'|"[^"]*"|\bhas\(|\bgroup\.[\w.]+\('[^']*'\)`)
 	computation        = regexp.MustCompile(`\w\(|\+`)
 )
 

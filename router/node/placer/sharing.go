@@ -70,7 +70,7 @@ func judgePassage(set *policy.Set, cat *catalog.Catalog, p passage, now time.Tim
 	if !isRestricted(set, from) {
 		return ""
 	}
-	if ban := escapes(set, from, policy.Group{Name: target.Name, Labels: target.Labels}, catalogNodes(cat), now); ban != nil {
+	if ban := set.Lifted(set, from, policy.Group{Name: target.Name, Labels: target.Labels}, catalogNodes(cat), now); ban != nil {
 		return fmt.Sprintf("for %s, %s, but that doesn't bind %s", p.from, ban, p.to)
 	}
 	for _, r := range cat.DataReplicas(p.to) {
