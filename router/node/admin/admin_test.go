@@ -11,6 +11,7 @@ import (
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/plan"
@@ -103,7 +104,7 @@ type plannedOnce struct {
 
 func (p *plannedOnce) Cluster(cat *catalog.Catalog) *plan.Cluster {
 	p.planned = cat
-	return &plan.Cluster{Policies: p.policies, Nodes: []plan.Node{{ID: 1, Name: "n1", Available: true}}}
+	return &plan.Cluster{Policies: p.policies, Nodes: []target.Node{{ID: 1, Name: "n1", Answers: true}}}
 }
 
 func (p *plannedOnce) Execute(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/router/node/replica"
@@ -135,7 +136,7 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 }
 
 // destination returns the drained node's successor, or else the best node for the replica on the node from.
-func (adm *Admin) destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.Group, from, drained catalog.Node) (to plan.Node, reason string) {
+func (adm *Admin) destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.Group, from, drained catalog.Node) (to target.Node, reason string) {
 	there, hasReplica := cat.Replica(g.Name, drained.Successor)
 	isSuccessorTaken := hasReplica && !there.Leaving
 	// The operator may have added that replica in the place of this one. After an automatic move, the group would shrink.
@@ -145,12 +146,12 @@ func (adm *Admin) destination(cat *catalog.Catalog, c *plan.Cluster, g catalog.G
 		if !ok {
 			return to, fmt.Sprintf("the replacement node is gone: name another with lockstep node replace %s --with NODE", drained.Name)
 		}
-		return plan.Node{ID: uint64(next.ID), Name: next.Name}, ""
+		return target.Node{ID: uint64(next.ID), Name: next.Name}, ""
 	}
 	if isBeingRemoved(drained) && adm.Moves != nil { // nobody has asked for this move, so it must not make things worse
 		name, reason := adm.Moves.Destination(cat, g.Name, from.Name)
 		next, _ := cat.NodeNamed(name)
-		return plan.Node{ID: uint64(next.ID), Name: next.Name}, reason
+		return target.Node{ID: uint64(next.ID), Name: next.Name}, reason
 	}
 	to, refused := c.Place(g.Name, uint64(from.ID))
 	if refused != nil {

@@ -9,6 +9,7 @@ import (
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/monitor"
 )
 
@@ -27,23 +28,17 @@ func (pl *Placer) misplacements(cat *catalog.Catalog) []misplacement {
 	}
 	all := make([]misplacement, len(cat.Groups))
 	for i, g := range cat.Groups {
-		in := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}}
+		q := target.Question{Now: now, Policies: set, Group: g.Name, Labels: g.Labels, MayStay: true, Zones: target.AnyZone}
 		replicas := cat.Replicas(g.Name)
-		var bytes int64
-		for j := range reports {
-			bytes = max(bytes, reports[j].Groups[g.Name].SizeBytes)
-		}
 		for j, n := range nodes {
-			c := policy.Candidate{Node: n}
+			q.Bytes = max(q.Bytes, reports[j].Groups[g.Name].SizeBytes)
+			c := target.Candidate{Node: n}
 			if p, has := cat.Replica(g.Name, cat.Nodes[j].ID); has {
-				c.Partition = lastingPartition(p, replicas)
-			} else if reports[j].DiskLow || !reports[j].Disk.HasRoomFor(bytes) {
-				c.Node.Failures.Barred = "its disk lacks room"
+				c.Has = lastingKind(p, replicas)
 			}
-			in.Candidates = append(in.Candidates, c)
+			q.Nodes = append(q.Nodes, c)
 		}
-		in.Recount()
-		for _, m := range set.Misplaced(in) {
+		for _, m := range set.Misplaced(q.Input()) {
 			if m.Ban != nil {
 				all[i].forbidden = append(all[i].forbidden, m)
 			} else if all[i].crowded == nil {
@@ -54,16 +49,12 @@ func (pl *Placer) misplacements(cat *catalog.Catalog) []misplacement {
 	return all
 }
 
-// lastingPartition describes a replica. One that is on its way out still has data, but its vote doesn't count.
-func lastingPartition(p catalog.Replica, all []catalog.Replica) *policy.Partition {
-	part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
-	switch {
-	case p.Kind == catalog.KindWitness:
-		part.Role = policy.RoleWitness
-	case p.Kind == catalog.KindStandby, p.Away, isOnItsWayOut(p, all):
-		part.Role = policy.RoleStandby
+// lastingKind returns a replica's kind. One that is on its way out still has data, but its vote doesn't count.
+func lastingKind(p catalog.Replica, all []catalog.Replica) string {
+	if p.Kind == catalog.KindData && (p.Away || isOnItsWayOut(p, all)) {
+		return catalog.KindStandby
 	}
-	return part
+	return p.Kind
 }
 
 func isOnItsWayOut(p catalog.Replica, all []catalog.Replica) bool {

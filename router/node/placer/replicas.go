@@ -5,6 +5,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/txlog"
@@ -18,18 +19,14 @@ func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
 		CountFailures: func(group string, d *policy.Decision) { pl.CountFailures(d.Policy, group, policy.TaskCopy, d.Failures) },
 	}
 	reports := map[txlog.NodeID]monitor.NodeReport{}
-	for i, facts := range pl.NodesForCopies(cat) {
-		row := cat.Nodes[i]
-		r, ok := pl.Monitor.ReportOf(row.ID)
-		if ok {
+	for _, row := range cat.Nodes {
+		if r, ok := pl.Monitor.ReportOf(row.ID); ok {
 			reports[row.ID] = r
 		}
-		c.Nodes = append(c.Nodes, plan.Node{
-			ID: uint64(row.ID), Name: row.Name, Site: row.Site(), Passive: cat.Passive(row), Available: row.ID == pl.Self.ID || pl.Monitor.Reachable(row.ID),
-			Draining: row.State != "", Leaving: row.Leaving, Dedicated: row.Dedicated,
-			Facts: facts, Disk: r.Disk, DiskLow: r.DiskLow,
-		})
 	}
+	c.Nodes = pl.describeNodes(cat, func(id txlog.NodeID) (monitor.NodeReport, bool) {
+		return reports[id], id == pl.Self.ID || pl.Monitor.Reachable(id)
+	})
 	c.Catalog, c.Groups = pl.catalogReplicas(cat), pl.plannedGroups(cat, reports)
 	return c
 }
@@ -71,15 +68,26 @@ func (pl *Placer) catalogReplicas(cat *catalog.Catalog) []plan.Replica {
 
 // NodesForCopies describes the catalog's nodes for the task copy, in their order. It counts their replicas in
 // the catalog, because reports lag behind the decisions that went before.
-func (pl *Placer) NodesForCopies(cat *catalog.Catalog) []policy.Node {
+func (pl *Placer) NodesForCopies(cat *catalog.Catalog) []target.Node {
+	return pl.describeNodes(cat, pl.Monitor.CachedReport)
+}
+
+// describeNodes is NodesForCopies with another source of reports. An operator's request needs newer ones than a loop does.
+func (pl *Placer) describeNodes(cat *catalog.Catalog, heard func(txlog.NodeID) (r monitor.NodeReport, answers bool)) []target.Node {
 	states := pl.Monitor.States(catalog.SystemGroup)
-	nodes := make([]policy.Node, len(cat.Nodes))
+	nodes := make([]target.Node, len(cat.Nodes))
 	for i, row := range cat.Nodes {
-		nodes[i] = pl.candidate(row, states).Node
-		nodes[i].Partitions = int64(cat.CountOn(row.ID)) + plan.CatalogCopy
-		if cat.Sites.On() {
-			nodes[i].Site = row.Site()
+		r, answers := heard(row.ID)
+		n := target.Node{
+			Node: pl.candidate(row, states).Node, ID: uint64(row.ID), Answers: answers,
+			Drained: row.State != "" || row.Leaving, BeingRemoved: row.Leaving, Passive: cat.Passive(row),
+			Disk: r.Disk, DiskLow: answers && r.DiskLow,
 		}
+		n.Partitions = int64(cat.CountOn(row.ID)) + plan.CatalogCopy
+		if cat.Sites.On() {
+			n.Site = row.Site()
+		}
+		nodes[i] = n
 	}
 	return nodes
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"lockstep/router/node/internal/target"
 )
 
 // groupsOn returns the groups that have a replica on a node, except replicas that are leaving.
@@ -48,7 +50,7 @@ func (c *Cluster) Drain(node string, evacuate bool) *Refusal {
 // canLeadElsewhere reports whether another node could be the group's primary.
 func (c *Cluster) canLeadElsewhere(g *Group, node uint64) bool {
 	for _, o := range g.Replicas {
-		if at := c.byID(o.Node); o.Node != node && o.Votes && o.stays() && o.Available && !at.Draining {
+		if at := c.byID(o.Node); o.Node != node && o.Votes && o.stays() && o.Available && !at.Drained {
 			return true
 		}
 	}
@@ -61,14 +63,14 @@ func (c *Cluster) RemoveNode(node string, force bool) *Refusal {
 	if r != nil {
 		return r
 	}
-	if n.Leaving {
+	if n.BeingRemoved {
 		return nil
 	}
 	if len(c.Nodes) == 1 {
 		return refuse(LastCopy, "node %s is the last of the cluster: to end the cluster, stop it and remove its data folder", node)
 	}
 	groups, names := c.groupsOn(n.ID)
-	if len(groups) > 0 && n.Available && !n.Draining && !force {
+	if len(groups) > 0 && n.Answers && !n.Drained && !force {
 		return refuse(InUse, "node %s has copies of %s: lockstep node drain %s --partitions moves them to other nodes, lockstep node replace %s --with NODE to that one; --force removes them with the node", node, strings.Join(names, ", "), node, node)
 	}
 	return c.Abandon(node)
@@ -90,7 +92,7 @@ func (c *Cluster) Abandon(node string) *Refusal {
 }
 
 // withoutCatalog checks that the catalog keeps a reachable majority without the node.
-func (c *Cluster) withoutCatalog(n *Node) *Refusal {
+func (c *Cluster) withoutCatalog(n *target.Node) *Refusal {
 	voters, live := 0, 0
 	for _, o := range c.Catalog {
 		if !o.Votes || o.Node == n.ID {
@@ -143,14 +145,14 @@ func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 			return r
 		}
 	}
-	if next.Leaving || next.Draining {
+	if next.Drained {
 		return c.checkEligible(&Group{}, next)
 	}
 	return c.withoutCatalog(n)
 }
 
 // checkSuccessor is checkNamed for the replacement of a node. That has no flag, because it would cover all groups at once.
-func (c *Cluster) checkSuccessor(g *Group, old, next *Node) *Refusal {
+func (c *Cluster) checkSuccessor(g *Group, old, next *target.Node) *Refusal {
 	r := c.checkNamed(g, old.ID, next)
 	if r != nil && r.Code == PolicyForbids {
 		r.Detail += fmt.Sprintf("; give that flag to lockstep partition move %s --from %s --to %s first", g.Name, old.Name, next.Name)

@@ -12,8 +12,8 @@ import (
 )
 
 // New chooses the nodes for the replicas of a new group, which has only its name, labels and size.
-func (c *Cluster) New(g Group, replicas int) ([]Node, *Refusal) {
-	var chosen []Node
+func (c *Cluster) New(g Group, replicas int) ([]target.Node, *Refusal) {
+	var chosen []target.Node
 	for len(chosen) < replicas {
 		q := c.question(&g, 0)
 		q.Votes = replicas
@@ -29,8 +29,8 @@ func (c *Cluster) New(g Group, replicas int) ([]Node, *Refusal) {
 }
 
 // On is like New, but checks the nodes that an operator has named.
-func (c *Cluster) On(g Group, nodes []string) ([]Node, *Refusal) {
-	var chosen []Node
+func (c *Cluster) On(g Group, nodes []string) ([]target.Node, *Refusal) {
+	var chosen []target.Node
 	for _, name := range nodes {
 		n, r := c.node(name)
 		if r != nil {
@@ -46,15 +46,15 @@ func (c *Cluster) On(g Group, nodes []string) ([]Node, *Refusal) {
 }
 
 // Place chooses a new node for the group's replica on the node from.
-func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
+func (c *Cluster) Place(group string, from uint64) (target.Node, *Refusal) {
 	g, r := c.group(group)
 	if r != nil {
-		return Node{}, r
+		return target.Node{}, r
 	}
 	n, refused := c.best(c.question(g, from), "")
 	if n == nil {
 		const none = "no other node may have the copy of group %s that is on node %s: add a node, or remove the copy (lockstep partition remove %[1]s %[2]s)%[3]s"
-		return Node{}, refuse(TooFewNodes, none, group, c.byID(from).Name, refused)
+		return target.Node{}, refuse(TooFewNodes, none, group, c.byID(from).Name, refused)
 	}
 	return *n, nil
 }
@@ -85,13 +85,9 @@ func (c *Cluster) question(g *Group, from uint64) target.Question {
 	replicas, promised := c.usage()
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		shown := target.Node{Node: n.Facts, Answers: n.Available, Drained: n.Draining || n.Leaving, Passive: n.Passive, Disk: n.Disk, DiskLow: n.DiskLow}
-		shown.Name, shown.Dedicated = n.Name, n.Dedicated
+		shown := target.Candidate{Node: *n}
 		shown.Partitions = replicas[n.ID] + CatalogCopy
 		shown.Disk.Room -= promised[n.ID]
-		if c.Standby != "" {
-			shown.Site = n.Site
-		}
 		if o := g.on(n.ID); o != nil {
 			shown.Has, shown.Leaving = o.kind(), o.Leaving
 		}
@@ -147,7 +143,7 @@ const (
 
 // best returns the node for a replica. If there is none, it describes the nodes that only a disk or the policy excludes.
 // hint follows the policy's reasons.
-func (c *Cluster) best(q target.Question, hint string) (best *Node, refused string) {
+func (c *Cluster) best(q target.Question, hint string) (best *target.Node, refused string) {
 	choice := c.choose(q)
 	if choice.Node != "" {
 		best, _ = c.node(choice.Node)
@@ -171,7 +167,7 @@ func (c *Cluster) best(q target.Question, hint string) (best *Node, refused stri
 
 // checkNamed checks the disk and the policy for a node that an operator has named. The replica replaces the one on
 // the node from (0 for none). The caller checks that the node is eligible, and in the right site.
-func (c *Cluster) checkNamed(g *Group, from uint64, n *Node) *Refusal {
+func (c *Cluster) checkNamed(g *Group, from uint64, n *target.Node) *Refusal {
 	if slices.Contains(g.Away, n.ID) {
 		return nil // it has the data already
 	}

@@ -8,24 +8,8 @@ import (
 	"time"
 
 	"lockstep/policy"
-	"lockstep/router/node/measure"
+	"lockstep/router/node/internal/target"
 )
-
-// Node is a node of the cluster.
-type Node struct {
-	ID        uint64
-	Name      string
-	Site      string // its "site" label
-	Passive   bool   // it is outside the active site, and gets no vote
-	Available bool
-	Draining  bool   // or drained
-	Leaving   bool   // it is being removed
-	Dedicated string // the only group that it accepts; empty means any
-	// Facts is what the policies see of it, such as its labels and its load.
-	Facts   policy.Node
-	Disk    measure.Space
-	DiskLow bool
-}
 
 // Replica is a group's replica on a node.
 type Replica struct {
@@ -54,7 +38,7 @@ type Group struct {
 
 // Cluster combines the catalog with the known status of nodes and replicas.
 type Cluster struct {
-	Nodes   []Node
+	Nodes   []target.Node
 	Groups  []Group
 	Catalog []Replica // of the system group
 	Standby string    // the standby site, or empty
@@ -109,7 +93,7 @@ func (c *Cluster) group(name string) (*Group, *Refusal) {
 	return nil, refuse(UnknownGroup, "there is no group %q", name)
 }
 
-func (c *Cluster) node(name string) (*Node, *Refusal) {
+func (c *Cluster) node(name string) (*target.Node, *Refusal) {
 	for i := range c.Nodes {
 		if c.Nodes[i].Name == name {
 			return &c.Nodes[i], nil
@@ -118,13 +102,13 @@ func (c *Cluster) node(name string) (*Node, *Refusal) {
 	return nil, refuse(NotFound, "the cluster has no node %q", name)
 }
 
-func (c *Cluster) byID(id uint64) *Node {
+func (c *Cluster) byID(id uint64) *target.Node {
 	for i := range c.Nodes {
 		if c.Nodes[i].ID == id {
 			return &c.Nodes[i]
 		}
 	}
-	return &Node{ID: id, Name: fmt.Sprintf("%016x", id)}
+	return &target.Node{ID: id, Name: fmt.Sprintf("%016x", id)}
 }
 
 func (g *Group) on(node uint64) *Replica {
@@ -145,7 +129,7 @@ func (g *Group) onOrAway(node uint64) *Replica {
 }
 
 // checkMovable refuses to move a replica that a witness has replaced, if the catalog can't record that.
-func (c *Cluster) checkMovable(g *Group, n *Node) *Refusal {
+func (c *Cluster) checkMovable(g *Group, n *target.Node) *Refusal {
 	if !c.AwayStays || !slices.Contains(g.Away, n.ID) {
 		return nil
 	}
@@ -170,7 +154,7 @@ func (c *Cluster) Add(group, node string) *Refusal {
 }
 
 // checkOccupied rejects a node that has a witness or a leaving replica of the group.
-func checkOccupied(g *Group, n *Node) *Refusal {
+func checkOccupied(g *Group, n *target.Node) *Refusal {
 	have := g.on(n.ID)
 	switch {
 	case have == nil:
@@ -189,15 +173,15 @@ func witnessHint(group string) string {
 }
 
 // checkEligible rejects a node that can't take a replica of the group.
-func (c *Cluster) checkEligible(g *Group, n *Node) *Refusal {
+func (c *Cluster) checkEligible(g *Group, n *target.Node) *Refusal {
 	switch {
-	case n.Leaving:
+	case n.BeingRemoved:
 		return refuse(Draining, "node %s is being removed from the cluster: choose another", n.Name)
-	case n.Draining:
+	case n.Drained:
 		return refuse(Draining, "node %s is drained or draining: lockstep node undrain %s, or choose another", n.Name, n.Name)
 	case n.Dedicated != "" && n.Dedicated != g.Name:
 		return refuse(Dedicated, "node %s is dedicated to group %s: choose another, or lockstep node set %s --dedicated ''", n.Name, n.Dedicated, n.Name)
-	case !n.Available:
+	case !n.Answers:
 		return refuse(Unavailable, "node %s does not answer: start it, or choose another", n.Name)
 	}
 	return nil

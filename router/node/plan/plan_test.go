@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"lockstep/policy"
+	"lockstep/router/node/internal/target"
 	"lockstep/router/node/measure"
 	"lockstep/router/node/plan"
 )
@@ -13,8 +14,8 @@ import (
 func sample() *plan.Cluster {
 	c := &plan.Cluster{Policies: plan.PoliciesOf()}
 	for i, zone := range []string{"a", "a", "b", "b", "c"} {
-		facts := policy.Node{Labels: map[string]string{"zone": zone}, Status: policy.Available}
-		c.Nodes = append(c.Nodes, plan.Node{ID: uint64(i + 1), Name: "n" + string(rune('1'+i)), Facts: facts, Available: true})
+		facts := policy.Node{Name: "n" + string(rune('1'+i)), Labels: map[string]string{"zone": zone}, Status: policy.Available}
+		c.Nodes = append(c.Nodes, target.Node{ID: uint64(i + 1), Node: facts, Answers: true})
 	}
 	g := plan.Group{Name: "bank"}
 	for _, id := range []uint64{1, 2, 3} {
@@ -30,7 +31,7 @@ func TestRefusals(t *testing.T) {
 	away := func(ids ...uint64) func(*plan.Cluster) {
 		return func(c *plan.Cluster) {
 			for _, id := range ids {
-				c.Nodes[id-1].Available = false
+				c.Nodes[id-1].Answers = false
 				for i := range c.Groups[0].Replicas {
 					if c.Groups[0].Replicas[i].Node == id {
 						c.Groups[0].Replicas[i].Available = false
@@ -65,8 +66,8 @@ func TestRefusals(t *testing.T) {
 		}, move("n1", "n3"), plan.InProgress, "ask again"},
 		{"add to an unknown node", nil, add("n9"), plan.NotFound, `"n9"`},
 		{"add to an unreachable node", away(4), add("n4"), plan.Unavailable, "start it"},
-		{"add to a drained node", func(c *plan.Cluster) { c.Nodes[3].Draining = true }, add("n4"), plan.Draining, "lockstep node undrain n4"},
-		{"add to a leaving node", func(c *plan.Cluster) { c.Nodes[3].Leaving = true }, add("n4"), plan.Draining, "removed"},
+		{"add to a drained node", func(c *plan.Cluster) { c.Nodes[3].Drained = true }, add("n4"), plan.Draining, "lockstep node undrain n4"},
+		{"add to a leaving node", func(c *plan.Cluster) { c.Nodes[3].BeingRemoved = true }, add("n4"), plan.Draining, "removed"},
 		{"add to another group's node", func(c *plan.Cluster) { c.Nodes[3].Dedicated = "orders" }, add("n4"), plan.Dedicated, "orders"},
 		{"add to the group's dedicated node", func(c *plan.Cluster) { c.Nodes[3].Dedicated = "bank" }, add("n4"), "", ""},
 		{"add without a majority", away(2, 3), add("n5"), plan.NoMajority, "lockstep status"},
@@ -152,11 +153,11 @@ func TestPlaces(t *testing.T) {
 	if n, r := c.Place("bank", 1); r != nil || n.Name != "n5" {
 		t.Errorf("placed on %s (%v), want n5", n.Name, r)
 	}
-	c.Nodes[4].Draining = true
+	c.Nodes[4].Drained = true
 	if n, r := c.Place("bank", 3); r != nil || n.Name != "n4" {
 		t.Errorf("placed on %s (%v), want n4", n.Name, r)
 	}
-	c.Nodes[3].Available = false
+	c.Nodes[3].Answers = false
 	if _, r := c.Place("bank", 3); r == nil || r.Code != plan.TooFewNodes {
 		t.Errorf("got %v, want too few nodes", r)
 	}
@@ -174,7 +175,7 @@ func TestPlaces(t *testing.T) {
 	}
 }
 
-func namesOf(nodes []plan.Node) string {
+func namesOf(nodes []target.Node) string {
 	var names []string
 	for _, n := range nodes {
 		names = append(names, n.Name)

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"lockstep/policy"
+	"lockstep/router/node/internal/target"
 )
 
-func isActive(n *Node) bool { return !n.Passive }
+func isActive(n *target.Node) bool { return !n.Passive }
 
 // checkVote rejects a node outside the active site, unless the replica is a standby.
-func (c *Cluster) checkVote(n *Node, standby bool) *Refusal {
+func (c *Cluster) checkVote(n *target.Node, standby bool) *Refusal {
 	if standby || !n.Passive {
 		return nil
 	}
@@ -119,7 +120,7 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 		a.Changes = append(a.Changes, Change{node, standby})
 	}
 	// votes counts the replicas that have or get a vote, without those that are being replaced.
-	votes := func(where func(*Node) bool) (n int) {
+	votes := func(where func(*target.Node) bool) (n int) {
 		for _, o := range g.Replicas {
 			n += count(o.stays() && where(c.byID(o.Node)) && g.replacement(o.Node) == nil)
 		}
@@ -127,7 +128,7 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 	}
 	a.Votes = known.Votes
 	if slices.ContainsFunc(g.Replicas, func(o Replica) bool { return o.stays() && c.byID(o.Node).Passive }) {
-		wanted := max(known.Votes, votes(func(*Node) bool { return true }))
+		wanted := max(known.Votes, votes(func(*target.Node) bool { return true }))
 		for votes(isActive) < wanted {
 			heir := c.heir(g, first)
 			if heir == 0 {
@@ -144,7 +145,7 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 				set(o.Node, true)
 			}
 		}
-		if a.Votes = 0; votes(func(*Node) bool { return true }) < wanted {
+		if a.Votes = 0; votes(func(*target.Node) bool { return true }) < wanted {
 			a.Votes = wanted
 		}
 	}
@@ -173,21 +174,21 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 // One that is away is the last choice: it votes when it is back.
 func (c *Cluster) heir(g *Group, first uint64) uint64 {
 	label := c.Policies.SpreadLabel(policy.Group{Name: g.Name, Labels: g.Labels})
-	zone := func(n *Node) string { return n.Site + "/" + n.Facts.Labels[label] }
+	zone := func(n *target.Node) string { return n.Site + "/" + n.Labels[label] }
 	voters := map[string]int{}
-	var standbys []*Node
+	var standbys []*target.Node
 	for _, o := range g.Replicas {
 		switch n := c.byID(o.Node); {
 		case o.stays():
 			voters[zone(n)]++
 		case o.Standby && o.Node == first:
 			return first
-		case o.Standby && !o.Leaving && !n.Passive && !n.Leaving && g.replacement(o.Node) == nil:
+		case o.Standby && !o.Leaving && !n.Passive && !n.BeingRemoved && g.replacement(o.Node) == nil:
 			standbys = append(standbys, n)
 		}
 	}
-	unfit := func(n *Node) int { return count(!n.Available || n.Draining) }
-	slices.SortStableFunc(standbys, func(a, b *Node) int {
+	unfit := func(n *target.Node) int { return count(!n.Answers || n.Drained) }
+	slices.SortStableFunc(standbys, func(a, b *target.Node) int {
 		return cmp.Or(cmp.Compare(unfit(a), unfit(b)), cmp.Compare(voters[zone(a)], voters[zone(b)]))
 	})
 	if len(standbys) == 0 || unfit(standbys[0]) > 0 {
@@ -213,7 +214,7 @@ func (c *Cluster) missing(g *Group) (n int) {
 }
 
 // returns reports whether Arrange would put a removed replica back on its node.
-func (c *Cluster) returns(g *Group, n *Node) bool {
+func (c *Cluster) returns(g *Group, n *target.Node) bool {
 	have := g.on(n.ID)
 	return c.Standby != "" && n.Site == c.Standby && have != nil && have.Standby && !have.Leaving && have.Replaces == 0 &&
 		c.checkEligible(g, n) == nil && c.missing(g) >= 0

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/policy"
+	"lockstep/router/node/internal/target"
 )
 
 var compiler = sync.OnceValues(policy.NewCompiler)
@@ -47,12 +48,12 @@ func siteCluster(active, standby, nodes, group string) *Cluster {
 	c := &Cluster{Policies: PoliciesOf(), Standby: standby, Groups: []Group{{Name: "g"}}}
 	for i, name := range strings.Fields(nodes) {
 		site := name[:1]
-		c.Nodes = append(c.Nodes, Node{ID: uint64(i + 1), Name: strings.TrimSuffix(name, "!"), Site: site, Passive: site != active, Available: !strings.HasSuffix(name, "!")})
+		c.Nodes = append(c.Nodes, target.Node{ID: uint64(i + 1), Name: strings.TrimSuffix(name, "!"), Site: site, Passive: site != active, Answers: !strings.HasSuffix(name, "!")})
 	}
 	for _, name := range strings.Fields(group) {
 		n, _ := c.node(strings.Trim(name, "()"))
 		votes := name[0] != '('
-		c.Groups[0].Replicas = append(c.Groups[0].Replicas, Replica{Node: n.ID, Standby: !votes, Votes: votes, Available: n.Available})
+		c.Groups[0].Replicas = append(c.Groups[0].Replicas, Replica{Node: n.ID, Standby: !votes, Votes: votes, Available: n.Answers})
 	}
 	return c
 }

@@ -161,8 +161,8 @@ func (p *planner) balancingQuestion(g *Group, o *Copy, t targets) target.Questio
 	for i := range q.Nodes {
 		n, shown := &p.Nodes[i], &q.Nodes[i]
 		isTarget := g.on(n.Name) == nil
-		if isTarget && n.DiskBytes > 0 {
-			shown.DiskFree = max(n.DiskFree-float64(measure.RoomFactor*g.Bytes)/float64(n.DiskBytes), 0)
+		if isTarget && n.Disk.Total > 0 {
+			shown.DiskFree = max(n.DiskFree-float64(measure.RoomFactor*g.Bytes)/float64(n.Disk.Total), 0)
 		}
 		if isTarget && shown.Avoided == "" {
 			shown.Avoided = p.whyNoReturn(g, n.Name, deciding, t.leftOnce)

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/target"
 )
 
 // Cluster is all that a decision depends on.
@@ -35,18 +36,12 @@ func (o Obstacle) exists() bool { return o.Why != "" }
 
 // Node is a node as the catalog's leader sees it.
 type Node struct {
-	policy.Node
-	Passive bool // it is outside the active site
-	Drained bool // or draining, or being removed
+	target.Node
 	Emptied bool // an operator has asked for all its copies to move
-	Answers bool
 	// Steady is how long it has answered without a break. A Watch sets it.
 	Steady time.Duration
 	// Misses has the nodes that it doesn't hear.
 	Misses []string
-	// DiskBytes is 0 if its disk can't be measured. Room is what is free above the reserve.
-	DiskBytes, Room int64
-	DiskLow         bool
 }
 
 // Group is a group with its copies.
@@ -93,7 +88,7 @@ type Record struct {
 func (c *Cluster) node(name string) *Node {
 	i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Name == name })
 	if i < 0 {
-		return &Node{Node: policy.Node{Name: name}}
+		return &Node{Name: name}
 	}
 	return &c.Nodes[i]
 }

@@ -41,7 +41,7 @@ type begunMove struct {
 	at time.Time
 }
 
-func TestTheInvariantsHoldAndMovesEnd(t *testing.T) {
+func TestSlowTheInvariantsHoldAndMovesEnd(t *testing.T) {
 	compiler := newCompiler(t)
 	moves, removals := map[string]int{}, map[string]int{}
 	for seed := range *seeds {

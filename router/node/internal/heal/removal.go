@@ -44,9 +44,9 @@ func (c *Cluster) afterArrivals() *Cluster {
 		for _, o := range g.Copies {
 			n := after.node(o.Node)
 			goesOn := g.isArriving(&o) && g.hasMajority() && !g.isStuck(&o)
-			if goesOn && n.DiskBytes > 0 {
-				n.Room -= measure.RoomFactor * g.Bytes
-				n.DiskFree = max(n.DiskFree-float64(g.Bytes)/float64(n.DiskBytes), 0)
+			if goesOn && n.Disk.Total > 0 {
+				n.Disk.Room -= measure.RoomFactor * g.Bytes
+				n.DiskFree = max(n.DiskFree-float64(g.Bytes)/float64(n.Disk.Total), 0)
 			}
 		}
 	}

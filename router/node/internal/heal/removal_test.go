@@ -20,7 +20,7 @@ func TestARemovalWaitsForArrivingCopiesOnATightDisk(t *testing.T) {
 	} {
 		w := newWorld(t, newCompiler(t))
 		w.change(t, strings.Fields("nodes n1:x n2:x n3:y n4:y"))
-		w.node("n2").DiskBytes = tight.disk
+		w.node("n2").Disk.Total = tight.disk
 		w.apply(t, tight.policy)
 		w.change(t, strings.Fields("groups a,b balance n1 n3"))
 		w.change(t, strings.Fields("move b n1 n2"))

@@ -107,7 +107,7 @@ func (w *world) changeNode(t *testing.T, n *Node, state string) {
 	case "full":
 		n.DiskLow = true
 	case "disk":
-		n.DiskBytes = int64(number * gib)
+		n.Disk.Total = int64(number * gib)
 	case "cpu":
 		n.CPU = number
 	case "version":

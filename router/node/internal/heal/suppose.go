@@ -11,7 +11,7 @@ func (c *Cluster) Suppose(nodes []policy.Candidate) {
 	for i := range nodes {
 		n, supposed := &c.Nodes[i], nodes[i].Node
 		isChanged := supposed.Status != n.Status
-		n.Node = supposed
+		n.Node.Node = supposed
 		if !isChanged {
 			continue
 		}

@@ -9,7 +9,6 @@ import (
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/internal/target"
-	"lockstep/router/node/measure"
 	"lockstep/router/settings"
 )
 
@@ -104,13 +103,10 @@ func (p *planner) plainQuestion(g *Group, moving *Copy) target.Question {
 			q.Site = at.Site
 		}
 	}
-	q.Nodes = make([]target.Node, len(p.Nodes))
+	q.Nodes = make([]target.Candidate, len(p.Nodes))
 	for i := range p.Nodes {
 		n, shown := &p.Nodes[i], &q.Nodes[i]
-		*shown = target.Node{
-			Node: n.Node, Answers: n.Answers, Drained: n.Drained, Passive: n.Passive,
-			Disk: measure.Space{Total: n.DiskBytes, Room: n.Room}, DiskLow: n.DiskLow,
-		}
+		shown.Node = n.Node
 		shown.Partitions += p.added[n.Name]
 		if o := g.on(n.Name); o != nil {
 			shown.Has, shown.Leaving = o.Kind, o.Leaving

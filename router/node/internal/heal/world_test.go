@@ -56,8 +56,8 @@ func newCompiler(t testing.TB) *policy.Compiler {
 }
 
 func (w *world) addNode(name, zone string) *Node {
-	n := Node{Answers: true, DiskBytes: 100 * gib}
-	n.Node = policy.Node{Name: name, Labels: map[string]string{"zone": zone}, Version: "1.0.0", MemoryFree: 1}
+	n := Node{Name: name, Labels: map[string]string{"zone": zone}, Version: "1.0.0", MemoryFree: 1, Answers: true}
+	n.Disk.Total = 100 * gib
 	w.Nodes = append(w.Nodes, n)
 	return &w.Nodes[len(w.Nodes)-1]
 }
@@ -95,14 +95,14 @@ func (w *world) measure() {
 				n.Misses = append(n.Misses, other.Name)
 			}
 		}
-		free := n.DiskBytes
+		free := n.Disk.Total
 		for k := range w.Groups {
 			if w.Groups[k].on(n.Name) != nil {
 				n.Partitions++
 				free -= w.Groups[k].Bytes
 			}
 		}
-		n.Room, n.DiskFree = max(free, 0), float64(max(free, 0))/float64(n.DiskBytes)
+		n.Disk.Room, n.DiskFree = max(free, 0), float64(max(free, 0))/float64(n.Disk.Total)
 		switch {
 		case n.Drained:
 			n.Status = policy.Drained

@@ -146,7 +146,7 @@ func (s *Service) CopyInput(q *policy.Question) (in *policy.Input, note string) 
 	}
 	nodes := &policy.Input{}
 	for i := range c.Nodes {
-		nodes.Candidates = append(nodes.Candidates, policy.Candidate{Node: c.Nodes[i].Node})
+		nodes.Candidates = append(nodes.Candidates, policy.Candidate{Node: c.Nodes[i].Node.Node})
 	}
 	if supposed, problems := q.Nodes.Apply(nodes); problems == nil { // the caller reports them
 		c.Suppose(supposed.Candidates)

@@ -19,19 +19,10 @@ func (s *Service) describeNodes(cat *catalog.Catalog) *heal.Cluster {
 	}
 	for i, described := range s.Placer.NodesForCopies(cat) {
 		row := cat.Nodes[i]
-		heard, answers := s.Monitor.CachedReport(row.ID)
-		isStopping := answers && described.Status == policy.Draining
-		c.Nodes = append(c.Nodes, heal.Node{
-			Node:      described,
-			Passive:   cat.Passive(row),
-			Drained:   row.State != "" || isStopping,
-			Emptied:   row.Evacuate || row.Leaving,
-			Answers:   answers,
-			Misses:    reportOf(&heard).Misses,
-			DiskBytes: heard.Disk.Total,
-			Room:      heard.Disk.Room,
-			DiskLow:   answers && heard.DiskLow,
-		})
+		heard, _ := s.Monitor.CachedReport(row.ID)
+		isStopping := described.Answers && described.Status == policy.Draining
+		described.Drained = described.Drained || isStopping
+		c.Nodes = append(c.Nodes, heal.Node{Node: described, Emptied: row.Evacuate || row.Leaving, Misses: reportOf(&heard).Misses})
 	}
 	return c
 }

@@ -15,7 +15,7 @@ type Question struct {
 	Policies *policy.Set
 	// Uncompiled names a policy that Policies lacks. It may forbid any node.
 	Uncompiled string
-	Nodes      []Node
+	Nodes      []Candidate
 
 	Group  string
 	Labels map[string]string
@@ -42,14 +42,21 @@ type Question struct {
 	label string // the label to spread over, once the policies are overruled
 }
 
-// Node is a node of the cluster.
+// Node is a node of the cluster, as every decision on copies sees it.
 type Node struct {
 	policy.Node
-	Answers bool
-	Drained bool // or draining, or being removed
-	Passive bool // it is outside the active site
-	Disk    measure.Space
-	DiskLow bool
+	ID           uint64
+	Answers      bool
+	Drained      bool // or draining, or being removed
+	BeingRemoved bool
+	Passive      bool // it is outside the active site, and gets no vote
+	Disk         measure.Space
+	DiskLow      bool
+}
+
+// Candidate is a node with its part in the question's group.
+type Candidate struct {
+	Node
 	// Has is the kind of its copy of the group, such as api.KindData, or empty. Leaving means that it is removing that.
 	Has     string
 	Leaving bool
@@ -64,7 +71,7 @@ const (
 )
 
 func (q *Question) index(name string) int {
-	return slices.IndexFunc(q.Nodes, func(n Node) bool { return n.Name == name })
+	return slices.IndexFunc(q.Nodes, func(n Candidate) bool { return n.Name == name })
 }
 
 func (q *Question) group() policy.Group { return policy.Group{Name: q.Group, Labels: q.Labels} }
@@ -78,7 +85,7 @@ func (q *Question) PlainInput() *policy.Input {
 	in.Candidates = make([]policy.Candidate, len(q.Nodes))
 	for i := range q.Nodes {
 		n, c := &q.Nodes[i], &in.Candidates[i]
-		c.Node, c.Partition = n.Node, n.partition()
+		c.Node, c.Partition = n.Node.Node, n.partition()
 		switch {
 		case !n.Answers:
 			c.Node.Failures.Barred = "the node is silent" // a policy may admit unavailable nodes
@@ -115,7 +122,7 @@ func (q *Question) Input() *policy.Input {
 	return in
 }
 
-func (n *Node) partition() *policy.Partition {
+func (n *Candidate) partition() *policy.Partition {
 	switch {
 	case n.Has == "" || n.Leaving:
 		return nil
@@ -127,14 +134,14 @@ func (n *Node) partition() *policy.Partition {
 	return &policy.Partition{Role: policy.RoleWitness, Status: policy.Available}
 }
 
-func (q *Question) isInSite(n *Node) bool {
+func (q *Question) isInSite(n *Candidate) bool {
 	if q.Site != "" {
 		return n.Site == q.Site
 	}
 	return !n.Passive
 }
 
-func (q *Question) hasRoom(n *Node) bool { return !n.DiskLow && n.Disk.HasRoomFor(q.Bytes) }
+func (q *Question) hasRoom(n *Candidate) bool { return !n.DiskLow && n.Disk.HasRoomFor(q.Bytes) }
 
 func (q *Question) whyNoRoom() string {
 	if q.Bytes == 0 {

@@ -23,7 +23,7 @@ type spread struct {
 	q     *Question
 	label string
 	votes map[string]int // by zone
-	from  *Node          // nil for an additional copy
+	from  *Candidate     // nil for an additional copy
 }
 
 func (q *Question) spread() spread {
@@ -42,7 +42,7 @@ func (q *Question) spread() spread {
 // KeepsZones reports whether the copy can go to a node without harm to its group's zones.
 func (q *Question) KeepsZones(node string) bool { return q.spread().keeps(&q.Nodes[q.index(node)]) }
 
-func (s spread) admits(n *Node) bool {
+func (s spread) admits(n *Candidate) bool {
 	switch s.q.Zones {
 	case AnyZone:
 		return true
@@ -60,7 +60,7 @@ func (s spread) objection() string {
 	return FewerZones
 }
 
-func (s spread) keeps(n *Node) bool {
+func (s spread) keeps(n *Candidate) bool {
 	if s.q.Standby {
 		return true
 	}
@@ -74,7 +74,7 @@ func (s spread) keeps(n *Node) bool {
 }
 
 // with counts the zones if one more vote is on a node, and tells whether any zone may fail then.
-func (s spread) with(n *Node) (zones int, survivesZone bool) {
+func (s spread) with(n *Candidate) (zones int, survivesZone bool) {
 	there := s.votes[n.Labels[s.label]]
 	all, most := 1, there+1
 	for _, count := range s.votes {
