@@ -398,8 +398,8 @@ func TestSlowAMoveThatBalancingUndoesIsAnswered(t *testing.T) { simulate(t, test
 func testAMoveThatIsUndone(t *testing.T) {
 	n1 := cluster(t, 4, 3)[0]
 	n1.must("PUT", "/v1/groups/bank/settings", `{"moves": "balance", "heal_after": "1s"}`)
-	n1.must("PUT", "/v1/policies/avoid", `{"policy": "avoid", "task": "copy", "require": ["node.name != 'n4'"]}`)
+	n1.must("PUT", "/v1/policies/avoid", `{"policy": "avoid", "task": "copy", "prefer": [{"expr": "node.name != 'n4'", "weight": 10}]}`)
 	n1.staysOn("n1", "n2", "n3")
-	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3", "overrule_policy": true}`)
+	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3"}`)
 	n1.awaitHealed("n1", "n2", "n3")
 }

@@ -3,8 +3,11 @@ package leadership
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
+	"lockstep/engine"
+	"lockstep/engine/outcome"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
@@ -35,6 +38,25 @@ func TestHandOverAsksThePrimary(t *testing.T) {
 	if _, err := handOver("n9"); !errors.As(err, &p) || p.Code != "not_found" {
 		t.Errorf("unknown node: %v, want not_found", err)
 	}
+}
+
+// Spreading would undo such a handover a moment later.
+func TestAHandoverWithoutItsPinFails(t *testing.T) {
+	cat := &catalog.Catalog{Format: engine.FormatSafety, Nodes: []catalog.Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}}, Groups: []catalog.Group{{Name: "bank"}}}
+	peers := &scriptedPeers{[]string{`{"changed": true}`}}
+	ld := New(Deps{Self: nodetest.Process(t), Catalog: stalledCatalog{fixedCatalog{current: cat}}, Monitor: ledByN2{}, Peers: peers})
+	_, err := ld.HandOver(t.Context(), "bank", "n1")
+	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != "outcome_unknown" || !strings.Contains(p.Detail, "no majority") {
+		t.Errorf("got %v, want a failure that a client repeats", err)
+	}
+}
+
+type stalledCatalog struct{ fixedCatalog }
+
+func (stalledCatalog) Refresh() {}
+
+func (stalledCatalog) Execute(context.Context, *catalog.Catalog, []byte) (outcome.Outcome, error) {
+	return outcome.Outcome{}, errors.New("the catalog has no majority")
 }
 
 type scriptedPeers struct{ answers []string }

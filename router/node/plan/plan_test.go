@@ -273,3 +273,14 @@ func TestAFullDiskOnlyDelaysARemoval(t *testing.T) {
 		t.Errorf("Place says %v, and CouldPlace %v", r, c.CouldPlace("bank", 1))
 	}
 }
+
+// Neither command takes the flag, so its refusal must name one that does.
+func TestARefusalToEmptyANodeNamesTheMove(t *testing.T) {
+	c := sample()
+	c.Policies = plan.PoliciesOf(`{policy: there, task: copy, require: ["node.name < 'n4'"]}`)
+	for to, r := range map[string]*plan.Refusal{"NODE": c.Drain("n1", true), "n4": c.ReplaceNode("n1", "n4")} {
+		if want := "lockstep partition move bank --from n1 --to " + to + " --overrule-policy"; r == nil || !strings.Contains(r.Detail, want) {
+			t.Errorf("got %v, want %q", r, want)
+		}
+	}
+}
