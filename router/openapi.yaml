@@ -1341,7 +1341,7 @@ paths:
       tags: [groups]
       operationId: handOver
       summary: 'Hand over to another primary; requests wait meanwhile, and none is lost'
-      description: From format 10 on, this also pins the primary, unless the catalog has no majority. The answer shows that in `pinned`.
+      description: From format 10 on, this also pins the primary. If the primary has moved but the pin fails, the code is `outcome_unknown`, and a repetition pins it.
       requestBody: {$ref: '#/components/requestBodies/NodeNameRequest'}
       responses:
         '200': {description: The check passed, content: {application/json: {schema: {$ref: '#/components/schemas/Handover'}}}}

@@ -76,7 +76,9 @@ func (ld *Leadership) HandOver(ctx context.Context, group, name string) (api.Han
 			case a.Code != "":
 				return api.Handover{}, &api.Problem{Code: a.Code, Group: group, Detail: a.Detail}
 			case !a.Elsewhere:
-				ld.pin(ctx, group, row)
+				if err := ld.pin(ctx, group, row); err != nil {
+					return api.Handover{}, err
+				}
 				return ld.handedOver(group, leader, row, &a), nil
 			}
 		}

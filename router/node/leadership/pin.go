@@ -15,18 +15,20 @@ type step = map[string]any
 
 // pin keeps spreading from undoing an operator's handover. Nothing spreads before format 10.
 //
-// A handover must work while the catalog has no majority. So a failure is no error, and the answer shows the pin that there is.
-func (ld *Leadership) pin(ctx context.Context, group string, to catalog.Node) {
+// The primary moves first, because a handover must work while the catalog has no majority.
+func (ld *Leadership) pin(ctx context.Context, group string, to catalog.Node) error {
 	cat := ld.Catalog.Current()
-	if _, exists := cat.Group(group); !exists || cat.Format < engine.FormatSafety {
-		return
+	if group == catalog.SystemGroup || cat.Format < engine.FormatSafety {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MajorityWait)
 	defer cancel()
 	err := ld.changePin(ctx, group, step{"upsert": step{"table": "counters", "row": step{"name": "params.pin", "next": fmt.Sprint(int64(to.ID))}}})
 	if err != nil {
-		ld.Self.Log.Warn("the primary was handed over, but not pinned", "group", group, "to", to.Name, "error", err)
+		const unpinned = "%s is the primary now, but spreading may move it again, because the catalog has not confirmed the pin (%v): repeat the request"
+		return &api.Problem{Code: "outcome_unknown", Group: group, Detail: fmt.Sprintf(unpinned, to.Name, err)}
 	}
+	return nil
 }
 
 // ReleasePrimary ends a group's pin, if it has one.

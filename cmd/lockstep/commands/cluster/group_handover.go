@@ -27,7 +27,8 @@ milliseconds; none is refused. If NODE can't lead, the command fails with the re
 
 The primary is then pinned to NODE, also if it was there already: spreading leaves it alone,
 and it returns there after a failover or a drain. lockstep group release ends that.
-The column PINNED TO lacks NODE if the catalog had no majority, or before format 10.
+If the catalog has no majority, the primary moves, but the command fails for lack of the pin.
+Before format 10, nothing spreads and nothing is pinned.
 
 If a policy prefers another node, it moves the primary again, and the command warns you.
 Change the policy to keep the primary on NODE.`,
