@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"lockstep/router/node/internal/target"
@@ -151,11 +150,11 @@ func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 	return c.withoutCatalog(n)
 }
 
-// checkSuccessor is checkNamed for the replacement of a node. That has no flag, because it would cover all groups at once.
+// checkSuccessor is checkNamed for the replacement of a node.
 func (c *Cluster) checkSuccessor(g *Group, old, next *target.Node) *Refusal {
 	r := c.checkNamed(g, old.ID, next)
 	if r != nil && r.Code == PolicyForbids {
-		r.Detail += fmt.Sprintf("; give that flag to lockstep partition move %s --from %s --to %s first", g.Name, old.Name, next.Name)
+		r.Detail = strings.TrimSuffix(r.Detail, overruleHint) + overruleFirst(g.Name, old.Name, next.Name)
 	}
 	return r
 }

@@ -51,12 +51,19 @@ func (c *Cluster) Place(group string, from uint64) (target.Node, *Refusal) {
 	if r != nil {
 		return target.Node{}, r
 	}
-	n, refused := c.best(c.question(g, from), "")
+	q := c.question(g, from)
+	n, refused := c.best(q, overruleFirst(group, q.From, "NODE"))
 	if n == nil {
 		const none = "no other node may have the copy of group %s that is on node %s: add a node, or remove the copy (lockstep partition remove %[1]s %[2]s)%[3]s"
 		return target.Node{}, refuse(TooFewNodes, none, group, c.byID(from).Name, refused)
 	}
 	return *n, nil
+}
+
+// overruleFirst names the way around a policy for the commands that empty a node. They have no flag, because it would
+// cover all groups at once, also those that come to need it while the node is being emptied.
+func overruleFirst(group, from, to string) string {
+	return fmt.Sprintf("; to overrule the policy, first run lockstep partition move %s --from %s --to %s --overrule-policy", group, from, to)
 }
 
 // CouldPlace reports whether Place finds a node once the disks have room and all policies compile.
@@ -182,9 +189,8 @@ func (c *Cluster) checkNamed(g *Group, from uint64, n *target.Node) *Refusal {
 	case target.ByRoom:
 		return refuse(NoRoom, "node %s can't take a copy of group %s, because %s: make room, or choose another node", n.Name, g.Name, r.Why)
 	case target.ByPolicy:
-		const forbids = "the policy %s refuses node %s a copy of group %s (%s): choose another node, or change the policy; " +
-			"with --overrule-policy the node gets it anyway, but a group that heals moves it away again"
-		return refuse(PolicyForbids, forbids, cmp.Or(c.Uncompiled, choice.Decision.Policy), n.Name, g.Name, r.Why)
+		const forbids = "the policy %s refuses node %s a copy of group %s (%s): choose another node, or change the policy%s"
+		return refuse(PolicyForbids, forbids, cmp.Or(c.Uncompiled, choice.Decision.Policy), n.Name, g.Name, r.Why, overruleHint)
 	}
 	return refuse(Invalid, "node %s can't take a copy of group %s, because %s: choose another node", n.Name, g.Name, r.Why)
 }
