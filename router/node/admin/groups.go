@@ -50,6 +50,9 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 	if err != nil {
 		return api.GroupStatus{}, false, err
 	}
+	if err := adm.CheckOverruling(cat, created, nodes); err != nil {
+		return api.GroupStatus{}, false, err
+	}
 	doc, err := createGroup(cat.Version, spec.Name, nodes, spec.Labels, created.Settings)
 	if err != nil {
 		return api.GroupStatus{}, false, err
@@ -62,7 +65,7 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 		return api.GroupStatus{}, false, err
 	}
 	adm.Catalog.Refresh()
-	status, err := adm.waitForGroup(ctx, spec.Name)
+	status, err := adm.awaitCreated(ctx, spec)
 	return status, true, err
 }
 
@@ -141,7 +144,7 @@ func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec api.G
 	if err := checkSameSpec(&g, spec); err != nil {
 		return api.GroupStatus{}, false, err
 	}
-	status, err := adm.waitForGroup(ctx, spec.Name)
+	status, err := adm.awaitCreated(ctx, spec)
 	return status, false, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/engine"
+	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
@@ -21,6 +22,7 @@ const confirmWait = 2 * time.Second
 
 // AddPartition adds a replica of a group to a node. It reports whether the replica is new.
 func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (api.PartitionStatus, bool, error) {
+	var at catalog.Node
 	created, err := adm.changer(wait)(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		kind, err := kindToAdd(cat, group, spec)
 		if err != nil {
@@ -29,7 +31,13 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.Parti
 		if err := orNil(checkAdd(adm.Placer.Cluster(cat), group, spec)); err != nil {
 			return nil, err
 		}
-		at, _ := cat.NodeNamed(spec.Node)
+		at, _ = cat.NodeNamed(spec.Node)
+		if spec.OverrulePolicy {
+			g, _ := cat.Group(group)
+			if err := adm.checkOverruling(cat, policy.Group{Name: group, Labels: g.Labels}, g.Settings().Moves, at); err != nil {
+				return nil, err
+			}
+		}
 		if p, ok := cat.Replica(group, at.ID); ok && !p.Leaving {
 			return nil, nil
 		}
@@ -42,6 +50,9 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.Parti
 		}
 		return catalog.Call("add_partition", map[string]any{"group": group, "node": at.ID.String(), "kind": kind, "replaces": replaces, "from": spec.From}), nil
 	})
+	if err == nil && spec.OverrulePolicy {
+		err = adm.KeepOverruled(ctx, group, at)
+	}
 	if err != nil {
 		return api.PartitionStatus{}, false, err
 	}

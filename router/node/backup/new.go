@@ -123,4 +123,6 @@ type Placer interface {
 // Admin is implemented by admin.Admin.
 type Admin interface {
 	ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec, bytes int64) ([]catalog.Node, error)
+	CheckOverruling(cat *catalog.Catalog, spec api.GroupSpec, nodes []catalog.Node) error
+	KeepOverruled(ctx context.Context, group string, nodes ...catalog.Node) error
 }

@@ -90,6 +90,11 @@ func (bk *Manager) build(ctx context.Context, s *staging, file io.Reader) (api.R
 	}
 	bk.Catalog.Refresh()
 	bk.Self.Log.Info("restored a group from a recording", "group", spec.Name, "recording_of", done.Group, "revision", done.To.Revision, "by", spec.By)
+	if spec.OverrulePolicy {
+		if err := bk.Admin.KeepOverruled(ctx, spec.Name, s.nodes...); err != nil {
+			return api.Restored{}, err
+		}
+	}
 	r, err := bk.awaitRestored(ctx, &spec, done)
 	was, _, _ := parseRecorded(s.order.Settings)
 	r.LeftOut, r.SettingsUnknown = s.leftOut, s.order.Settings == "" || was.SettingsUnknown

@@ -62,8 +62,15 @@ func (bk *Manager) prepare(ctx context.Context, o order) (s *staging, err error)
 	if err := bk.checkEscape(cat, s); err != nil {
 		return nil, err
 	}
+	return s, bk.chooseNodes(cat, s)
+}
+
+func (bk *Manager) chooseNodes(cat *catalog.Catalog, s *staging) (err error) {
 	s.nodes, err = bk.Admin.ChooseNodes(cat, s.spec.GroupSpec, max(s.spec.Bytes, 0))
-	return s, err
+	if err != nil || s.spec.OfCluster { // no format may block that rescue
+		return err
+	}
+	return bk.Admin.CheckOverruling(cat, s.spec.GroupSpec, s.nodes)
 }
 
 // copiesFor lowers a number of copies that nobody insists on to that of the nodes that may have them.

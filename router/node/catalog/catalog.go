@@ -71,4 +71,6 @@ type Catalog struct {
 	marks     map[string]uint64 // by the names of groups; see StandbyMark
 
 	pins map[string]txlog.NodeID // by the names of groups; see pins.go
+	// Overruled has the verdicts of policies that operators have overruled; see overruled.go.
+	Overruled map[Place]int64
 }

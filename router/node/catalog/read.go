@@ -70,6 +70,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.addCreated(row)
 		c.addMark(row)
 		c.addPin(row)
+		c.addOverruled(row)
 		c.addParted(row)
 		c.addDeletedAt(row)
 		return c.addRemovedData(row)

@@ -67,10 +67,15 @@ func (pl *Placer) Troubles(cat *catalog.Catalog) (troubles []api.Trouble) {
 	for i, found := range pl.misplacements(cat) {
 		group := cat.Groups[i].Name
 		for _, m := range found.forbidden {
-			do := fmt.Sprintf("lockstep partition move %s --from %s --to NODE moves it", group, m.Node) + heals
+			do := fmt.Sprintf("lockstep partition move %s --from %s --to NODE moves it", group, m.Node)
 			row, _ := cat.NodeNamed(m.Node)
-			if p, _ := cat.Replica(group, row.ID); isOnItsWayOut(p, cat.Replicas(group)) {
+			switch p, _ := cat.Replica(group, row.ID); {
+			case isOnItsWayOut(p, cat.Replicas(group)):
 				do = "wait, because the copy is on its way out; lockstep partition list " + group + " shows that"
+			case cat.IsOverruled(p):
+				do += "; it stays until then, because an operator has overruled the policy"
+			default:
+				do += heals
 			}
 			troubles = append(troubles, api.Trouble{
 				Severity: api.Warning, Node: m.Node, Group: group,

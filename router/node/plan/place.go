@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/internal/target"
 	"lockstep/router/node/measure"
@@ -193,4 +194,21 @@ func (c *Cluster) checkNamed(g *Group, from uint64, n *target.Node) *Refusal {
 		return refuse(PolicyForbids, forbids, cmp.Or(c.Uncompiled, choice.Decision.Policy), n.Name, g.Name, r.Why, overruleHint)
 	}
 	return refuse(Invalid, "node %s can't take a copy of group %s, because %s: choose another node", n.Name, g.Name, r.Why)
+}
+
+// Overruled reports whether a group's replica on a node needs the policy to be overruled, and the verdict for that.
+// Neither the group nor the replica has to exist yet.
+func (c *Cluster) Overruled(group policy.Group, node uint64) (verdict int64, is bool) {
+	n := c.byID(node)
+	others := Group{Name: group.Name, Labels: group.Labels}
+	if g, r := c.group(group.Name); r == nil {
+		own := cmp.Or(g.on(node), &Replica{})
+		others.Replicas = slices.DeleteFunc(slices.Clone(g.Replicas), func(o Replica) bool { return o.Node == node || o.Node == own.Replaces })
+	}
+	strict := *c
+	strict.Overrule = false
+	refused := strict.checkNamed(&others, 0, n)
+	isExcluded := refused != nil && refused.Code == PolicyForbids
+	isForbidden := c.Policies.Forbids(group, n.Node, c.Now) != nil // a refusal for room would hide that
+	return target.Verdict(c.Policies, group, n.Node, c.Now), isExcluded || isForbidden
 }

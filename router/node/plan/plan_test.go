@@ -284,3 +284,15 @@ func TestARefusalToEmptyANodeNamesTheMove(t *testing.T) {
 		}
 	}
 }
+
+// Balancing would take a copy from a node that fails a condition on free space, so that is remembered like a ban.
+func TestOnlyAnExcludedNodeCountsAsOverruled(t *testing.T) {
+	c, bank := sample(), policy.Group{Name: "bank"}
+	c.Policies = plan.PoliciesOf(`{policy: p, task: copy, require: ["node.name != 'n2'", "node.disk_free > 0.2"]}`)
+	c.Nodes[0].DiskFree, c.Nodes[1].DiskFree, c.Nodes[2].DiskFree = 0.9, 0.9, 0.1
+	for node, want := range map[uint64]bool{1: false, 2: true, 3: true} {
+		if _, is := c.Overruled(bank, node); is != want {
+			t.Errorf("n%d is overruled: %t", node, is)
+		}
+	}
+}

@@ -59,11 +59,7 @@ func groupCreate(a *cli.App) *cobra.Command {
 	return a.RequestCommand(c, cli.Request{
 		What: func(args []string) string { return "creating the group " + args[0] },
 		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
-			doc, err := cl.CreateGroup(ctx, group)
-			if err == nil && group.OverrulePolicy {
-				warnOfOverruling(ctx, a, cl, group.Name)
-			}
-			return doc, err
+			return cl.CreateGroup(ctx, group)
 		},
 		Table: oneGroup,
 	})

@@ -168,16 +168,5 @@ func warnIfBalanced(ctx context.Context, a *cli.App, cl *client.Client, group st
 }
 
 func overruleFlag(c *cobra.Command, overrule *bool) {
-	c.Flags().BoolVar(overrule, "overrule-policy", false, "admit nodes that the policy for copy excludes; a group that heals moves such copies away again")
-}
-
-// warnOfOverruling says what becomes of a copy that a policy forbids, unless the group's moves are manual.
-func warnOfOverruling(ctx context.Context, a *cli.App, cl *client.Client, group string) {
-	var is struct{ Moves string }
-	doc, err := cl.GroupSettings(ctx, group)
-	if err != nil || json.Unmarshal(doc, &is) != nil || is.Moves == settings.MovesManual {
-		return // the command reports what is wrong
-	}
-	fmt.Fprintf(a.Err, "lockstep: warning: a copy that the policy forbids will move away again once another node fits; to keep it, run lockstep group settings %s moves=manual\n",
-		cli.Plain(group))
+	c.Flags().BoolVar(overrule, "overrule-policy", false, "admit nodes that the policy for copy excludes; such a copy stays until you move it or change the require")
 }

@@ -79,7 +79,6 @@ func replicaProgress(ctx context.Context, cl *client.Client, args []string) stri
 
 func partitionAdd(a *cli.App) *cobra.Command {
 	var noVote, overrule bool
-	var warned sync.Once // the request is repeated while the copy arrives
 	c := a.OperationCommand(&cobra.Command{
 		Use:   "add GROUP NODE",
 		Short: "Add a copy of a group to a node",
@@ -93,9 +92,6 @@ With --no-vote it becomes a standby. It serves reads, and never delays a commit.
 	}, cli.Operation{
 		Request: cli.Request{What: func(args []string) string { return "adding a copy of " + args[0] + " on " + args[1] }},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
-			if overrule {
-				warned.Do(func() { warnOfOverruling(ctx, a, cl, args[0]) })
-			}
 			p := client.Partition{Node: args[1], OverrulePolicy: overrule}
 			if noVote {
 				p.Kind = api.KindStandby
@@ -204,10 +200,7 @@ wiped.`,
 			if len(args) == 2 {
 				group, p = args[1], client.Partition{Node: node, From: args[0], OverrulePolicy: overrule}
 			}
-			switch {
-			case overrule:
-				warned.Do(func() { warnOfOverruling(ctx, a, cl, group) })
-			case len(args) == 1:
+			if len(args) == 1 && !overrule {
 				warned.Do(func() { warnIfBalanced(ctx, a, cl, group) })
 			}
 			return cl.AddPartition(ctx, group, p, wait)

@@ -109,7 +109,7 @@ func (p *planner) bestMove(g *Group) (best choice, wanted bool) {
 	var choices []choice
 	for i := range g.Copies {
 		o := &g.Copies[i]
-		if !o.Works || o.Joining {
+		if !o.Works || o.Joining || o.Overruled {
 			continue
 		}
 		c := p.best(g, func(t targets) choice { return p.weigh(g, o, t) })

@@ -69,6 +69,8 @@ type Copy struct {
 	Away     bool   // a witness replaces it
 	Replaces string // the node whose copy leaves when this one has caught up
 	Progress api.Progress
+	// Overruled means that an operator wants it here, although its policy doesn't.
+	Overruled bool
 
 	// A Watch sets these. Lost is how long it has been missed as in invariant 3. Stalled is how long it has
 	// been joining without progress. Misplaced is how long it has been as in invariant 10.

@@ -22,6 +22,7 @@
 //     waits while its votes change sites. A drained node is neither source nor target.
 //  10. A copy of a sound group moves once it has been misplaced for heal_after, as [policy.Set.Misplaced] defines that.
 //     These moves end: no target is forbidden, and a crowded vote goes only to a zone with at least two votes fewer.
+//  11. A copy that an operator has placed against its policy moves only if it is lost.
 //
 // # Why balancing ends
 //

@@ -11,7 +11,7 @@ import (
 )
 
 // Misplaced returns a group's copies that its policy forbids, or that give a zone the majority needlessly.
-// It is empty for a group whose copies don't move by themselves. Of the copies, it reads only the nodes and kinds.
+// It is empty for a group whose copies don't move by themselves, and lacks overruled copies. It reads only what the catalog knows of a copy.
 func (c *Cluster) Misplaced(g *Group) []policy.Misplaced {
 	if g.Mode == settings.MovesManual {
 		return nil
@@ -19,7 +19,7 @@ func (c *Cluster) Misplaced(g *Group) []policy.Misplaced {
 	p := planner{Cluster: c}
 	q := p.plainQuestion(g, nil)
 	q.Zones = target.AnyZone
-	return c.Policies.Misplaced(q.Input())
+	return slices.DeleteFunc(c.Policies.Misplaced(q.Input()), func(m policy.Misplaced) bool { return g.on(m.Node).Overruled })
 }
 
 // mendAll returns a step for each sound group with a misplaced copy. A group that balances gets one only if it begins,

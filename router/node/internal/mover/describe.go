@@ -71,7 +71,7 @@ func (s *Service) describeGroup(cat *catalog.Catalog, row catalog.Group) heal.Gr
 		is := status.Partitions[i]
 		o := heal.Copy{
 			Node: is.Node, Kind: p.Kind, Votes: is.Votes, Works: monitor.Works(is), Joining: is.Role == monitor.RoleJoining,
-			Leaving: p.Leaving, Away: p.Away, Replaces: is.Replaces,
+			Leaving: p.Leaving, Away: p.Away, Replaces: is.Replaces, Overruled: cat.IsOverruled(p),
 		}
 		if is.Progress != nil {
 			o.Progress = *is.Progress
@@ -92,7 +92,7 @@ func (s *Service) describeGroup(cat *catalog.Catalog, row catalog.Group) heal.Gr
 func outlineGroup(cat *catalog.Catalog, row *catalog.Group) *heal.Group {
 	g := &heal.Group{Name: row.Name, Labels: row.Labels, Mode: row.Settings().Moves}
 	for _, p := range cat.Replicas(row.Name) {
-		g.Copies = append(g.Copies, heal.Copy{Node: cat.NodeName(p.Node), Kind: p.Kind, Leaving: p.Leaving})
+		g.Copies = append(g.Copies, heal.Copy{Node: cat.NodeName(p.Node), Kind: p.Kind, Leaving: p.Leaving, Overruled: cat.IsOverruled(p)})
 	}
 	return g
 }

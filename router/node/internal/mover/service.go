@@ -2,6 +2,7 @@ package mover
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -132,7 +133,7 @@ func (s *Service) round(ctx context.Context, sys *replica.Replica, cat *catalog.
 
 	ctx, cancel := context.WithTimeout(ctx, timing.CatalogWait)
 	defer cancel()
-	return s.carryOut(ctx, sys, cat, steps)
+	return errors.Join(s.carryOut(ctx, sys, cat, steps), s.forgetOverruled(ctx, sys, cat, c))
 }
 
 // hasWork is false in the usual cluster, which then spares the status of all its groups.

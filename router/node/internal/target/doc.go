@@ -11,6 +11,12 @@
 //  4. It suits the zones of the group's votes, as far as [Question.Zones] asks. A named node always does.
 //  5. Among such nodes, the policy's score decides, then the emptiest zone, then the emptiest node.
 //
+// # Overruled copies
+//
+// The catalog remembers the [Verdict] that an operator has overruled for a copy. Healing and balancing leave that copy alone,
+// and the status still reports it. Package mover forgets the verdict when it changes, or when the copy leaves.
+// Nothing inherits it: not the copy's replacement, a fork, or a restored cluster.
+//
 // # What doesn't ask
 //
 // A recovery, a failover and a promotion use a copy that exists, so no policy can block a rescue. A witness has no data,
