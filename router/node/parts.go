@@ -85,6 +85,7 @@ func (n *Node) wire() (err error) {
 	})
 	n.membership = membership.New(membership.Deps{
 		Self: n.self, Catalog: n.catalog, Monitor: n.monitor, Leadership: n.leadership,
+		SpreadLabel: func(g catalog.Group) string { return n.placer.SpreadLabel(g) }, // the placer is made later
 	})
 	n.verifier = verify.New(verify.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,

@@ -72,12 +72,12 @@ func (row *Node) Site() string { return row.Labels[SiteLabel] }
 // Passive reports whether a node must get no vote, because it is outside the active site.
 func (c *Catalog) Passive(row Node) bool { return c.Sites.On() && row.Site() != c.Sites.Active }
 
-// ZoneOf returns a node's zone. Two sites may use the same names for theirs.
-func (c *Catalog) ZoneOf(row Node) string {
+// ZoneOf returns a node's zone, which is its value of a label. Two sites may use the same names for theirs.
+func (c *Catalog) ZoneOf(row Node, label string) string {
 	if c.Sites.On() {
-		return row.Site() + "/" + row.Labels["zone"]
+		return row.Site() + "/" + row.Labels[label]
 	}
-	return row.Labels["zone"]
+	return row.Labels[label]
 }
 
 // NodesIn returns the nodes of a site.

@@ -23,7 +23,8 @@ func threeVoters(t *testing.T) (*Membership, *catalog.Catalog, *txlog.Membership
 		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: "bank", Node: id, ID: uint64(id), Kind: catalog.KindData})
 		members.Members = append(members.Members, txlog.Member{Replica: uint64(id), Node: id, Voting: true})
 	}
-	return New(Deps{Self: nodetest.Process(t), Monitor: oneDown{down: 3}}), cat, members
+	byZone := func(catalog.Group) string { return "zone" }
+	return New(Deps{Self: nodetest.Process(t), Monitor: oneDown{down: 3}, SpreadLabel: byZone}), cat, members
 }
 
 func TestDifferencesFromTheCatalogAreFound(t *testing.T) {
@@ -132,3 +133,17 @@ func (m oneDown) PeerReport(id txlog.NodeID) (r monitor.NodeReport, answers bool
 }
 
 func (m oneDown) Reachable(id txlog.NodeID) bool { return id != m.down }
+
+func TestAWitnessSpreadsByThePolicysLabel(t *testing.T) {
+	mem, cat, members := threeVoters(t)
+	mem.SpreadLabel = func(catalog.Group) string { return "host" }
+	cat.Nodes = append(cat.Nodes, catalog.Node{ID: 4, Name: "n4"}, catalog.Node{ID: 5, Name: "n5"})
+	for i, host := range []string{"a", "b", "c", "a", "d"} {
+		cat.Nodes[i].Labels = map[string]string{"host": host}
+	}
+	row := catalog.Group{Name: "bank", LastCopy: lastcopy.Settings{Serve: true, ReplaceAfter: time.Hour}}
+	g := &ledGroup{roster: roster{members: *members}, away: map[txlog.NodeID]time.Time{3: time.Now().Add(-time.Hour)}}
+	if s := lastcopy.Next(mem.lastCopyInput(cat, row, g)); s.Do != lastcopy.Replace || s.On != 5 {
+		t.Errorf("got %+v, want a witness on node 5, whose host has no vote", s)
+	}
+}

@@ -34,6 +34,8 @@ type Deps struct {
 	Catalog    Catalog
 	Monitor    Monitor
 	Leadership Leadership
+	// SpreadLabel returns the label of nodes over which a group's policy spreads its votes.
+	SpreadLabel func(catalog.Group) string
 }
 
 // Catalog is implemented by catalog.Store.

@@ -96,7 +96,7 @@ func (mem *Membership) catalogMembers(cat *catalog.Catalog, sys *replica.Replica
 		row, known := cat.Node(m.Node)
 		_, removed := cat.Removed[m.Node]
 		out = append(out, plan.Member{
-			Replica: m.Replica, Node: uint64(m.Node), Zone: cat.ZoneOf(row), Passive: known && cat.Passive(row), Votes: m.Voting, Self: m.Node == mem.Self.ID,
+			Replica: m.Replica, Node: uint64(m.Node), Zone: cat.ZoneOf(row, "zone"), Passive: known && cat.Passive(row), Votes: m.Voting, Self: m.Node == mem.Self.ID,
 			Available: m.Node == mem.Self.ID || mem.Monitor.Reachable(m.Node),
 			Away:      m.Node != mem.Self.ID && mem.isLongAway(m.Node),
 			CaughtUp:  mem.Monitor.ReportedReplica(m.Node, catalog.SystemGroup) == m.Replica && mem.Monitor.ReportedRevision(m.Node, catalog.SystemGroup) >= own,

@@ -40,7 +40,7 @@ func (mem *Membership) reconcileWitnesses(c *replica.Replica, g *ledGroup) {
 // lastCopyInput describes a group for package lastcopy. Silence counts from when this primary first
 // notices it, so it restarts after an election.
 func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g *ledGroup) *lastcopy.Group {
-	now := time.Now()
+	now, label := time.Now(), mem.SpreadLabel(row)
 	out := &lastcopy.Group{Serve: row.LastCopy.Serve, ReplaceAfter: row.LastCopy.ReplaceAfter, Zones: map[uint64]string{}}
 	away := map[txlog.NodeID]time.Time{}
 	replicas := cat.Replicas(row.Name)
@@ -65,7 +65,7 @@ func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g 
 		}
 		out.Replicas = append(out.Replicas, held)
 		at, _ := cat.Node(p.Node)
-		out.Zones[uint64(p.Node)] = cat.ZoneOf(at)
+		out.Zones[uint64(p.Node)] = cat.ZoneOf(at, label)
 	}
 	g.away = away
 	for _, node := range cat.Nodes {
@@ -73,7 +73,7 @@ func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g 
 		if !fits || node.ID != mem.Self.ID && !mem.Monitor.Reachable(node.ID) || slices.ContainsFunc(replicas, func(p catalog.Replica) bool { return p.Node == node.ID }) {
 			continue
 		}
-		out.Free = append(out.Free, lastcopy.Candidate{Node: uint64(node.ID), Name: node.Name, Zone: cat.ZoneOf(node), Held: cat.CountOn(node.ID)})
+		out.Free = append(out.Free, lastcopy.Candidate{Node: uint64(node.ID), Name: node.Name, Zone: cat.ZoneOf(node, label), Held: cat.CountOn(node.ID)})
 	}
 	return out
 }

@@ -29,3 +29,8 @@ func (pl *Placer) MayStore(cat *catalog.Catalog, group string, labels map[string
 	}
 	return nil
 }
+
+// SpreadLabel returns the label of nodes over which a group's policy spreads its votes.
+func (pl *Placer) SpreadLabel(g catalog.Group) string {
+	return pl.PolicySet().SpreadLabel(policy.Group{Name: g.Name, Labels: g.Labels})
+}
