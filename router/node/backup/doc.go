@@ -9,7 +9,8 @@
 // Restore and Fork replay recordings into the folder restores/S-1, where S is a shard number
 // reserved for this purpose. One catalog transaction then adds the group as rebuilt from that
 // replica. Package reconcile takes the same steps as for a recovery. SweepRestores removes folders
-// that no group starts from.
+// that no group starts from. Meanwhile the catalog reserves room on the chosen nodes, which every decision on
+// copies sees (reserve.go). A reservation doesn't count while the node that has made it is silent.
 //
 // Only a node that the policies allow, and that has room, stages data on its disk (stage.go). Any other
 // passes a recording on to a node that gets a replica (relay.go), and sends backups from memory. A new group

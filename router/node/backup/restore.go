@@ -68,7 +68,8 @@ func (bk *Manager) build(ctx context.Context, s *staging, file io.Reader) (api.R
 	default:
 		return api.Restored{}, &api.Problem{Code: "overloaded", Group: spec.Name, Detail: fmt.Sprintf("this node is already restoring %d groups: wait for one to finish, or ask another node", cap(bk.restores))}
 	}
-	shard, err := bk.reserveShard(ctx, basis)
+	defer bk.releaseRoom(s) // by then the replicas report their size, or there are none
+	shard, err := bk.reserve(ctx, s)
 	if err != nil {
 		return api.Restored{}, err
 	}
@@ -168,26 +169,6 @@ func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) 
 		return &api.Problem{Code: "unavailable", Group: group, Detail: "the restore was interrupted, and nothing was made: try again"}
 	}
 	return err
-}
-
-// reserveShard reserves a shard number that no group will ever have.
-func (bk *Manager) reserveShard(ctx context.Context, basis *catalog.Catalog) (shard uint64, err error) {
-	doc, err := json.Marshal(map[string]any{
-		"steps": []step{
-			{"get": step{"table": "counters", "key": []string{"'shard'"}, "as": "counter", "optional": true}},
-			{"let": step{"shard": fmt.Sprintf("counter == null ? %d : counter.next", catalog.SystemShard+1)}},
-			{"upsert": step{"table": "counters", "row": step{"name": "'shard'", "next": "shard + 1"}}},
-		},
-		"return": "shard",
-	})
-	if err != nil {
-		return 0, err
-	}
-	o, err := bk.Catalog.Execute(ctx, basis, doc)
-	if err != nil {
-		return 0, err
-	}
-	return shard, json.Unmarshal(o.Result, &shard)
 }
 
 func (bk *Manager) noteRestoring(shard uint64, is bool) {
@@ -338,9 +319,9 @@ func (bk *Manager) awaitRestored(ctx context.Context, spec *api.RestoreSpec, don
 	return r, nil
 }
 
-// SweepRestores removes the folders of interrupted restores, and staged backups that a policy has come to forbid.
+// SweepRestores removes the folders and reservations of interrupted restores, and staged backups that a policy has come to forbid.
 func (bk *Manager) SweepRestores(ctx context.Context) error {
-	return errors.Join(bk.sweepFolders(ctx), bk.discardForbidden())
+	return errors.Join(bk.sweepFolders(ctx), bk.sweepReservations(ctx), bk.discardForbidden())
 }
 
 // sweepFolders first checks against an up-to-date catalog that no group starts from a folder.

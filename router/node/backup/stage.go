@@ -35,6 +35,8 @@ type staging struct {
 	leftOut []string
 	share   clusterbackup.Group // zero unless the group continues
 	nodes   []catalog.Node      // get the replicas
+	seen    uint64              // the catalog's revision at which they were chosen
+	room    []catalog.Reservation
 }
 
 // prepare checks an order, and chooses the nodes for the replicas.
@@ -66,6 +68,7 @@ func (bk *Manager) prepare(ctx context.Context, o order) (s *staging, err error)
 }
 
 func (bk *Manager) chooseNodes(cat *catalog.Catalog, s *staging) (err error) {
+	s.seen = cat.Revision
 	s.nodes, err = bk.Admin.ChooseNodes(cat, s.spec.GroupSpec, max(s.spec.Bytes, 0))
 	if err != nil || s.spec.OfCluster { // no format may block that rescue
 		return err

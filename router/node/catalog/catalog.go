@@ -72,5 +72,6 @@ type Catalog struct {
 
 	pins map[string]txlog.NodeID // by the names of groups; see pins.go
 	// Overruled has the verdicts of policies that operators have overruled; see overruled.go.
-	Overruled map[Place]int64
+	Overruled    map[Place]int64
+	Reservations []Reservation
 }

@@ -71,6 +71,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.addMark(row)
 		c.addPin(row)
 		c.addOverruled(row)
+		c.addReservation(row)
 		c.addParted(row)
 		c.addDeletedAt(row)
 		return c.addRemovedData(row)

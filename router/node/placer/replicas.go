@@ -87,6 +87,11 @@ func (pl *Placer) describeNodes(cat *catalog.Catalog, heard func(txlog.NodeID) (
 		if cat.Sites.On() {
 			n.Site = row.Site()
 		}
+		for _, reserved := range cat.Reservations {
+			if _, goesOn := heard(reserved.By); goesOn && reserved.On == row.ID {
+				n.Disk.Room -= reserved.Bytes
+			}
+		}
 		nodes[i] = n
 	}
 	return nodes
