@@ -48,7 +48,8 @@ func siteCluster(active, standby, nodes, group string) *Cluster {
 	c := &Cluster{Policies: PoliciesOf(), Standby: standby, Groups: []Group{{Name: "g"}}}
 	for i, name := range strings.Fields(nodes) {
 		site := name[:1]
-		c.Nodes = append(c.Nodes, target.Node{ID: uint64(i + 1), Name: strings.TrimSuffix(name, "!"), Site: site, Passive: site != active, Answers: !strings.HasSuffix(name, "!")})
+		name, isSilent := strings.CutSuffix(name, "!")
+		c.Nodes = append(c.Nodes, target.Node{ID: uint64(i + 1), Name: name, Site: site, Passive: site != active, Answers: !isSilent})
 	}
 	for _, name := range strings.Fields(group) {
 		n, _ := c.node(strings.Trim(name, "()"))

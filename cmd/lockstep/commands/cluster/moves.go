@@ -168,5 +168,5 @@ func warnIfBalanced(ctx context.Context, a *cli.App, cl *client.Client, group st
 }
 
 func overruleFlag(c *cobra.Command, overrule *bool) {
-	c.Flags().BoolVar(overrule, "overrule-policy", false, "admit nodes that the policy for copy excludes; such a copy stays until you move it or change the require")
+	c.Flags().BoolVar(overrule, "overrule-policy", false, "admit nodes that the policy for copy excludes; such a copy stays until you move it")
 }
