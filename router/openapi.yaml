@@ -174,10 +174,11 @@ paths:
       tags: [groups]
       operationId: deleteGroup
       summary: Delete a group and all its data
-      description: If the cluster has a backup, that gets the group's last writes first. Further writes wait meanwhile.
+      description: If the cluster has a backup, or the group a scheduled one, that gets the group's last writes first. Further writes wait meanwhile.
       parameters:
         - {$ref: '#/components/parameters/WaitParam'}
         - {name: drops, in: query, schema: {type: string, enum: [allow, refuse]}, description: 'Without allow, it fails with drops_data if the backup can''t get the last writes'}
+        - {name: drops_up_to, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Limits drops=allow to the writes up to this revision, which the refusal has in dropping'}
       responses:
         '200': {$ref: '#/components/responses/RemovalAnswer'}
         '202': {$ref: '#/components/responses/RemovalAnswer'}
@@ -3906,7 +3907,7 @@ components:
         all: {type: boolean, description: 'The count is complete'}
     Dropping:
       type: object
-      description: 'Details about a schema that would drop data.'
+      description: 'Details about a schema or a deletion that would drop data.'
       required: [schema, revision, log_from_start]
       properties:
         schema: {type: integer, format: int64, description: 'The current schema version. Send it as If-Match to drop no more than the plan lists'}

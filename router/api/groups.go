@@ -178,6 +178,13 @@ type Removal struct {
 	Lost string `json:"lost,omitempty"`
 }
 
+// LossConsent says whether a deletion may lose writes that the backup lacks.
+type LossConsent struct {
+	Drops Consent
+	// UpTo is the last revision that may be lost. Nil means any.
+	UpTo *uint64
+}
+
 // Handover is the result of a planned handover.
 type Handover struct {
 	GroupStatus

@@ -27,7 +27,7 @@ type Problem struct {
 	Errors   []program.PointerDetail // places in the input
 	Reasons  []Unready               // of readyz
 	Plan     *SchemaPlan             // for a schema that rows violate, or that would drop data
-	Dropping *Dropping               // for a schema that would drop data
+	Dropping *Dropping               // for a schema or a deletion that would drop data
 	Broken   uint64                  // rows known to violate the schema
 	Change   *SchemaChange           // the schema change in progress
 

@@ -66,6 +66,14 @@ func (c *Client) DeleteGroupWithoutBackup(ctx context.Context, group string, wai
 	return c.withConsent(ctx, &call{method: http.MethodDelete, path: groupPath(group), query: query, write: true, long: true})
 }
 
+// DeleteGroupLosingUpTo is like DeleteGroupWithoutBackup, but still fails if a write after a revision would be lost.
+// The refusal of DeleteGroup has the group's revision in dropping.
+func (c *Client) DeleteGroupLosingUpTo(ctx context.Context, group string, revision uint64, wait bool) (json.RawMessage, error) {
+	query := url.Values{"drops": {"allow"}, "drops_up_to": {fmt.Sprint(revision)}}
+	maps.Copy(query, waiting(wait))
+	return c.administer(ctx, http.MethodDelete, groupPath(group), query, nil)
+}
+
 func waiting(wait bool) url.Values {
 	if wait {
 		return nil

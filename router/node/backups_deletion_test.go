@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -76,13 +75,8 @@ func TestADeletionWithoutItsBackupNeedsConsent(t *testing.T) {
 }
 
 func testADeletionWithoutItsBackupNeedsConsent(t *testing.T) {
-	m := cluster(t, 1, 1, shipsTo(t.TempDir()))[0]
-	folder := m.untilStatus("the backup has a point", hasPoint).Backup.Folder
-	if err := cmp.Or(os.RemoveAll(folder), os.WriteFile(folder, nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	m.must("POST", "/v1/groups/bank/transactions", openNumbered(1))
-	if refusal := m.answers("", "DELETE", "/v1/groups/bank", "", 409, "drops_data", "the writes of bank"); strings.Contains(refusal, folder) {
+	m := withBrokenBackup(t)
+	if refusal := m.answers("", "DELETE", "/v1/groups/bank", "", 409, "drops_data", "the writes of bank"); strings.Contains(refusal, m.cfg.BackupDir) {
 		t.Errorf("a group's admin learns of the place: %s", refusal)
 	}
 	m.must("POST", "/v1/groups/bank/transactions", openNumbered(2))

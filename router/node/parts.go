@@ -8,6 +8,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/certs"
 	"lockstep/router/node/export"
+	"lockstep/router/node/internal/erasure"
 	"lockstep/router/node/internal/mover"
 	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/internal/salvage"
@@ -55,6 +56,7 @@ type parts struct {
 	salvager   *salvage.Salvager
 	repairer   *repair.Repairer
 	shipping   *shipping.Service
+	erasures   *erasure.Service
 	mover      *mover.Service
 }
 

@@ -20,6 +20,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/export"
+	"lockstep/router/node/internal/erasure"
 	"lockstep/router/node/internal/shipping"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
@@ -133,6 +134,7 @@ type (
 		*recovery.Planner
 		repairer *repair.Repairer
 		shipping *shipping.Service
+		erasures *erasure.Service
 	}
 	policiesAPI struct {
 		*placer.Placer
@@ -145,13 +147,11 @@ type (
 )
 
 // DeleteGroup deletes a group unless a transaction across groups still needs it, or the backup lacks its last writes.
-func (c *clusterAPI) DeleteGroup(ctx context.Context, group string, wait bool, drops api.Consent) (api.Removal, error) {
-	if err := c.repairer.MayDelete(ctx, group); err != nil {
-		return api.Removal{}, err
+func (c *clusterAPI) DeleteGroup(ctx context.Context, group string, wait bool, consent api.LossConsent) (api.Removal, error) {
+	remove := func(ctx context.Context, g catalog.Group) (api.Removal, error) {
+		return c.Admin.DeleteGroup(ctx, g, c.erasures.TracesOf(ctx, group), wait)
 	}
-	return c.shipping.DeleteAfterBackup(ctx, group, drops, func(ctx context.Context) (api.Removal, error) {
-		return c.Admin.DeleteGroup(ctx, group, wait)
-	})
+	return c.shipping.DeleteAfterBackup(ctx, shipping.Deletion{Group: group, Consent: consent, Check: c.repairer.MayDelete, Remove: remove})
 }
 
 // newRouter puts the HTTP interface in front of the parts.
@@ -164,7 +164,7 @@ func (n *Node) newRouter() error {
 	cfg := router.Defaults()
 	cluster := &clusterAPI{
 		n.catalog, n.replicas, n.monitor, n.exporter, n.leadership, n.verifier,
-		n.admin, n.joiner, n.backups, n.reconciler, n.recovery, n.repairer, n.shipping,
+		n.admin, n.joiner, n.backups, n.reconciler, n.recovery, n.repairer, n.shipping, n.erasures,
 	}
 	cfg.Cluster = cluster
 	cfg.Routes = slices.Concat(adminroutes.Routes(adminroutes.Services{

@@ -30,8 +30,11 @@ import (
 func (n *Node) listSubjects() subject.List {
 	n.shipping = shipping.New(shipping.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Exporter: n.exporter, Restorer: n.backups,
-		Policies: n.placer, Across: n.across,
+		Policies: n.placer, Across: n.across, Tasks: n.workload,
 	}, n.backups.Place())
+	n.erasures = erasure.New(erasure.Deps{
+		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Former: n.reconciler,
+	})
 	return append(n.workload.Subjects(), // tasks, jobs, push, deployments and mirrors
 		n.placementSubject(),
 		n.backupSubject(),
@@ -47,9 +50,7 @@ func (n *Node) listSubjects() subject.List {
 		dropSubject(),
 		n.mover.Subject(),
 		tickSubject(),
-		erasure.Subject(erasure.Deps{
-			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Former: n.reconciler,
-		}),
+		n.erasures.Subject(),
 		n.authority.RoleSubject(),
 		n.certs.Subject(certs.Cluster{Catalog: n.catalog, Admin: n.admin, Monitor: n.monitor, Remote: n.remote}),
 		n.authority.LeaseSubject(),

@@ -226,23 +226,22 @@ func createGroup(version int64, name string, nodes []catalog.Node, labels map[st
 	return json.Marshal(map[string]any{"steps": steps, "params": params, "return": "shard"})
 }
 
-// DeleteGroup deletes a group with all its replicas.
-func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (api.Removal, error) {
-	var shard uint64
+// DeleteGroup deletes a group with all its replicas, unless another one has taken its place. The catalog keeps its traces.
+func (adm *Admin) DeleteGroup(ctx context.Context, g catalog.Group, traces []catalog.Trace, wait bool) (api.Removal, error) {
+	group, shard := g.Name, g.Shard
 	var at []txlog.NodeID
 	if err := adm.Catalog.CatchUp(ctx); err != nil {
 		return api.Removal{}, err
 	}
 	adm.Monitor.AskSilent(adm.Catalog.Current())
-	if err := adm.saveProgress(ctx, group); err != nil {
+	if err := adm.saveProgress(ctx, g, traces); err != nil {
 		return api.Removal{}, err
 	}
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
-		g, ok := cat.Group(group)
-		if !ok {
-			return nil, api.UnknownGroup(group)
+		if err := checkSameGroup(cat, g); err != nil {
+			return nil, err
 		}
-		at, shard = nil, g.Shard
+		at = nil
 		for _, p := range cat.Replicas(group) {
 			at = append(at, p.Node)
 		}
@@ -257,6 +256,19 @@ func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (api
 		return r, nil
 	}
 	return adm.awaitRemoved(ctx, r, shard, at)
+}
+
+// checkSameGroup refuses a deletion whose checks and backup were those of another log.
+func checkSameGroup(cat *catalog.Catalog, checked catalog.Group) error {
+	g, exists := cat.Group(checked.Name)
+	switch {
+	case !exists:
+		return api.UnknownGroup(checked.Name)
+	case g.Shard != checked.Shard:
+		return &api.Problem{Code: "changed", Group: g.Name, Detail: "nothing was deleted, because the group was rebuilt or created anew meanwhile: " +
+			"look at it, and repeat the deletion if you still mean it"}
+	}
+	return nil
 }
 
 // progressOf returns the highest known revision and epoch of a group.
@@ -283,12 +295,11 @@ func (adm *Admin) progressOf(cat *catalog.Catalog, group string) (r catalog.Prog
 }
 
 // saveProgress stores a group's revision and epoch before it is deleted, so that a new group with
-// its name starts after them. It also stores the time, from which the group's backups expire.
-func (adm *Admin) saveProgress(ctx context.Context, group string) error {
-	cat := adm.Catalog.Current()
-	g, ok := cat.Group(group)
-	if !ok {
-		return nil // DeleteGroup reports the unknown group
+// its name starts after them. It also stores the time, from which the group's backups expire, and its traces.
+func (adm *Admin) saveProgress(ctx context.Context, g catalog.Group, traces []catalog.Trace) error {
+	cat, group := adm.Catalog.Current(), g.Name
+	if err := checkSameGroup(cat, g); err != nil {
+		return err
 	}
 	r := adm.progressOf(cat, group)
 	type step map[string]any
@@ -308,9 +319,13 @@ func (adm *Admin) saveProgress(ctx context.Context, group string) error {
 		params["now"] = adm.Self.Clock.Now().UnixMilli()
 		params["erasure"] = catalog.ErasureCounter + group // that of a namesake doesn't cover this group
 		steps = append(steps, step{"delete": step{"table": "counters", "key": []string{"params.erasure"}, "optional": true}})
+		noted := catalog.TraceCounters(group, traces)
 		for _, shard := range g.Logs() {
-			steps = append(steps, step{"upsert": step{"table": "counters", "row": step{"name": "'" + catalog.DeletedCounter(shard) + "'", "next": "params.now"}}})
+			noted = append(noted, catalog.DeletedCounter(shard))
 		}
+		params["noted"] = noted
+		note := step{"upsert": step{"table": "counters", "row": step{"name": "counter", "next": "params.now"}}}
+		steps = append(steps, step{"each": step{"in": "params.noted", "as": "counter", "do": []step{note}}})
 	}
 	doc, err := json.Marshal(map[string]any{"steps": steps, "params": params})
 	if err != nil {

@@ -68,7 +68,11 @@ type Catalog struct {
 	reached map[string]Progress // by the names of deleted groups; see names.go
 	// deletedAt has the values of DeletedCounter, by shard.
 	deletedAt map[uint64]time.Time
-	marks     map[string]uint64 // by the names of groups; see StandbyMark
+	// traces, erasures and unfinishedErasures are by the names of deleted groups.
+	traces                       map[string][]Trace
+	erasures, unfinishedErasures map[string]Erasure
+
+	marks map[string]uint64 // by the names of groups; see StandbyMark
 
 	pins map[string]txlog.NodeID // by the names of groups; see pins.go
 	// Overruled has the verdicts of policies that operators have overruled; see overruled.go.

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-
-	"lockstep/engine/value"
 )
 
 // The name of a deleted group is appended to these counters. They exist from format 10 on.
@@ -29,28 +27,30 @@ func (c *Catalog) WasDeleted(name string) bool {
 	return c.HadGroup(name) && !exists
 }
 
-// Erasures returns the erasures of deleted groups by name.
-func (cs *Store) Erasures() (map[string]Erasure, error) {
-	v, err := cs.View()
-	if err != nil {
-		return nil, err
-	}
-	defer v.Close()
-	all, done := map[string]Erasure{}, map[string]int64{}
-	err = EachRow(v, "counters", func(row value.Value) error {
-		if group, is := strings.CutPrefix(Text(row, "name"), ErasureCounter); is {
-			all[group] = Erasure{BeganMillis: Number(row, "next")}
+// addErasure relies on the order of the counters' names, in which all beginnings come first.
+func (c *Catalog) addErasure(counter string, millis int64) {
+	if group, is := strings.CutPrefix(counter, ErasureCounter); is {
+		if c.erasures == nil {
+			c.erasures, c.unfinishedErasures = map[string]Erasure{}, map[string]Erasure{}
 		}
-		if group, is := strings.CutPrefix(Text(row, "name"), erasedCounter); is {
-			done[group] = Number(row, "next")
-		}
-		return nil
-	})
-	for group, e := range all {
-		all[group] = Erasure{BeganMillis: e.BeganMillis, DoneMillis: done[group]}
+		c.erasures[group] = Erasure{BeganMillis: millis}
+		c.unfinishedErasures[group] = Erasure{BeganMillis: millis}
 	}
-	return all, err
+	group, is := strings.CutPrefix(counter, erasedCounter)
+	if e, hasBegun := c.erasures[group]; is && hasBegun {
+		c.erasures[group] = Erasure{BeganMillis: e.BeganMillis, DoneMillis: millis}
+		delete(c.unfinishedErasures, group)
+	}
 }
+
+// ErasureOf returns the latest erasure of a deleted group.
+func (c *Catalog) ErasureOf(group string) (e Erasure, hasBegun bool) {
+	e, hasBegun = c.erasures[group]
+	return e, hasBegun
+}
+
+// UnfinishedErasures returns the erasures of deleted groups that some node has yet to confirm, by name. The map is read-only.
+func (c *Catalog) UnfinishedErasures() map[string]Erasure { return c.unfinishedErasures }
 
 // BeginErasure begins an erasure of a deleted group. It takes the place of an earlier one, and begins later whatever the clocks say.
 func (cs *Store) BeginErasure(ctx context.Context, group string, nowMillis int64) error {
@@ -79,5 +79,6 @@ func (cs *Store) changeErasure(ctx context.Context, group, steps string, params 
 	if err != nil {
 		return fmt.Errorf("record the erasure of %s: %w", group, err)
 	}
+	cs.Refresh()
 	return nil
 }

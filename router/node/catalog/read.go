@@ -74,6 +74,8 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.addReservation(row)
 		c.addParted(row)
 		c.addDeletedAt(row)
+		c.addTrace(Text(row, "name"))
+		c.addErasure(Text(row, "name"), Number(row, "next"))
 		return c.addRemovedData(row)
 	}
 	return nil

@@ -36,7 +36,7 @@ const (
 func (rp *Repairer) Answer(ctx context.Context, q remote.Question) (any, error) {
 	switch q.Op {
 	case OpUnfinished:
-		return rp.unfinished(ctx, q.Group)
+		return rp.unfinished(ctx, q.Group, q.Document)
 	case OpOutvoted:
 		return rp.answerOutvoted(ctx, q)
 	case OpExecutions:

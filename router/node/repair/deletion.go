@@ -20,14 +20,15 @@ const (
 // MayDelete refuses to delete a group that has a prepared part or coordinates an open transaction.
 // A group without any answering copy may be deleted, because restoring it needs its name. The
 // others then end their transactions among themselves, as they do if one begins after this check.
-func (rp *Repairer) MayDelete(ctx context.Context, group string) error {
+// barrier is the id of the deletion's own transaction, or "".
+func (rp *Repairer) MayDelete(ctx context.Context, group, barrier string) error {
 	cat := rp.Catalog.Current()
 	if _, ok := cat.Group(group); !ok || cat.Format < engine.FormatServices {
 		return nil
 	}
 	for giveUp := time.Now().Add(settleWait); ; process.Sleep(ctx, settlePause) {
-		id, err := rp.askUnfinished(ctx, group)
-		if err != nil || id == "" {
+		id, err := rp.askUnfinished(ctx, group, barrier)
+		if err != nil || id == "" || id == barrier { // an earlier version doesn't pass over the barrier
 			return ctx.Err()
 		}
 		if time.Now().After(giveUp) {
@@ -36,18 +37,18 @@ func (rp *Repairer) MayDelete(ctx context.Context, group string) error {
 	}
 }
 
-func (rp *Repairer) askUnfinished(ctx context.Context, group string) (id string, err error) {
+func (rp *Repairer) askUnfinished(ctx context.Context, group, except string) (id string, err error) {
 	if rp.Replicas.Serving(group) != nil {
-		return rp.unfinished(ctx, group)
+		return rp.unfinished(ctx, group, except)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*settleWait)
 	defer cancel()
-	err = rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpUnfinished, Group: group}, &id)
+	err = rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpUnfinished, Group: group, Document: except}, &id)
 	return id, err
 }
 
 // unfinished returns the id of a transaction that still needs a local group, or "".
-func (rp *Repairer) unfinished(ctx context.Context, group string) (string, error) {
+func (rp *Repairer) unfinished(ctx context.Context, group, except string) (string, error) {
 	c, err := rp.local(group)
 	if err != nil {
 		return "", err
@@ -64,12 +65,16 @@ func (rp *Repairer) unfinished(ctx context.Context, group string) (string, error
 	if err != nil {
 		return "", err
 	}
-	if len(prepared) > 0 {
-		return prepared[0].ID.Key, nil
+	for _, p := range prepared {
+		if p.ID.Key != except {
+			return p.ID.Key, nil
+		}
 	}
 	open, err := v.Coordinated()
-	if len(open) > 0 {
-		return open[0].ID.Key, nil
+	for _, r := range open {
+		if r.ID.Key != except {
+			return r.ID.Key, nil
+		}
 	}
 	return "", err
 }

@@ -61,7 +61,7 @@ type (
 	readers = router.Readers
 )
 
-func (fakeGroups) DeleteGroup(_ context.Context, group string, _ bool, _ api.Consent) (api.Removal, error) {
+func (fakeGroups) DeleteGroup(_ context.Context, group string, _ bool, _ api.LossConsent) (api.Removal, error) {
 	return api.Removal{Group: group, Status: "removed"}, nil
 }
 

@@ -3,7 +3,9 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"net/url"
+	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -24,8 +26,8 @@ type Groups interface {
 	CatchUp(ctx context.Context) error
 	// CreateGroup creates a group. created is false if an identical group exists.
 	CreateGroup(ctx context.Context, spec api.GroupSpec) (status api.GroupStatus, created bool, err error)
-	// DeleteGroup deletes a group and wipes all its replicas. drops says whether the backup may lack its last writes.
-	DeleteGroup(ctx context.Context, group string, wait bool, drops api.Consent) (api.Removal, error)
+	// DeleteGroup deletes a group and wipes all its replicas. The backup may lack its last writes only with consent.
+	DeleteGroup(ctx context.Context, group string, wait bool, consent api.LossConsent) (api.Removal, error)
 	// HandOver makes a node's replica the primary and waits until it is. Requests wait during the
 	// handover; none is refused or lost.
 	HandOver(ctx context.Context, group, node string) (api.Handover, error)
@@ -55,7 +57,10 @@ func groupRoutes(groups Groups, settings Settings) []router.Route {
 		}},
 		{Name: "group", Path: "/v1/groups/{group}", Where: router.KnownGroup, Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
-			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{router.Flag("wait"), router.Consent("drops")}, Serve: timed(h.delete)},
+			{
+				Verb: router.DELETE, Needs: router.MayAdminister, Serve: timed(h.delete),
+				Params: []router.Param{router.Flag("wait"), router.Consent("drops"), router.Number("drops_up_to", 0, math.MaxUint64)},
+			},
 		}},
 		{Name: "primary", Path: "/v1/groups/{group}/primary", Where: router.KnownGroup, Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.handOver)},
@@ -158,8 +163,15 @@ func (h groupHandlers) release(ctx context.Context, rq *router.Request) *api.Pro
 }
 
 func (h groupHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
+	consent := api.LossConsent{Drops: api.Consent(rq.Text("drops"))}
+	if revision, err := strconv.ParseUint(rq.Text("drops_up_to"), 10, 64); err == nil { // the router has refused other text
+		if consent.Drops != api.ConsentAllow {
+			return api.Malformed("drops_up_to", "it limits drops=allow: give that too")
+		}
+		consent.UpTo = &revision
+	}
 	return answerChange(rq, "/v1/groups/"+url.PathEscape(rq.Group), func(wait bool) (any, error) {
-		removal, err := h.groups.DeleteGroup(ctx, rq.Group, wait, api.Consent(rq.Text("drops")))
+		removal, err := h.groups.DeleteGroup(ctx, rq.Group, wait, consent)
 		if removal.Lost != "" {
 			rq.About = "without its last backup"
 		}

@@ -95,6 +95,7 @@ func groupGet(a *cli.App) *cobra.Command {
 
 func groupDelete(a *cli.App) *cobra.Command {
 	var allowsDrops, refusesDrops bool
+	var shown *api.Dropping // the loss that a person has accepted
 	c := a.OperationCommand(&cobra.Command{
 		Use:   "delete GROUP --yes",
 		Short: "Delete a group with all its data",
@@ -115,8 +116,11 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 			},
 		},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
-			if allowsDrops {
+			switch {
+			case allowsDrops:
 				return cl.DeleteGroupWithoutBackup(ctx, args[0], wait)
+			case shown != nil:
+				return cl.DeleteGroupLosingUpTo(ctx, args[0], shown.Revision, wait)
 			}
 			return cl.DeleteGroup(ctx, args[0], wait)
 		},
@@ -130,11 +134,15 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 		if !isProblem || p.Code != "drops_data" || refusesDrops || !a.HasPerson() {
 			return err
 		}
+		var refusal struct{ Dropping api.Dropping }
+		if json.Unmarshal(p.Raw, &refusal) != nil {
+			return err
+		}
 		loss := &cli.Destruction{Does: "deletes writes that are in no backup", Parts: []string{cli.Plain(p.Detail)}, Name: args[0]}
 		if err := cmp.Or(a.Confirm(loss), cmd.Flags().Set("yes", "true")); err != nil {
 			return err
 		}
-		allowsDrops = true
+		shown = &refusal.Dropping
 		return run(cmd, args)
 	})
 	return c

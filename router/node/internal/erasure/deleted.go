@@ -61,11 +61,10 @@ func (s *Service) StatusOfDeleted(ctx context.Context, group string) (api.Erasur
 	if err := checkDeleted(cat, group); err != nil {
 		return api.Erasure{}, err
 	}
-	all, err := s.Catalog.Erasures()
-	e, hasBegun := all[group]
+	e, hasBegun := cat.ErasureOf(group)
 	out := api.Erasure{Group: group, Deleted: true, Status: api.ErasureNone, Nodes: []api.NodeErasure{}, Remains: []api.Remainder{}}
-	if err != nil || !hasBegun {
-		return out, err
+	if !hasBegun {
+		return out, nil
 	}
 	out.Status, out.Began, out.Finished = api.ErasureDone, timeOf(e.BeganMillis), timeOf(e.DoneMillis)
 	if e.DoneMillis == 0 {
@@ -86,33 +85,17 @@ func (s *Service) StatusOfDeleted(ctx context.Context, group string) (api.Erasur
 	return out, nil
 }
 
-// unfinishedOfDeleted returns the erasures of deleted groups that some node has yet to confirm.
-func (s *Service) unfinishedOfDeleted() (map[string]catalog.Erasure, error) {
-	if s.Catalog.Current().Format < engine.FormatSafety {
-		return nil, nil
-	}
-	all, err := s.Catalog.Erasures()
-	for group, e := range all {
-		if e.DoneMillis != 0 {
-			delete(all, group)
-		}
-	}
-	return all, err
-}
-
 // stepDeleted asks all nodes to clean their files of deleted groups, and ends the erasures that all have confirmed.
 // One round is enough, because no copy is left that could send the data again.
 func (s *Service) stepDeleted(ctx context.Context) error {
 	process.Sleep(ctx, roundPause)
-	open, err := s.unfinishedOfDeleted()
-	s.openOfDeleted.Store(&open)
-	if err != nil || len(open) == 0 {
-		return err
+	if len(s.Catalog.Current().UnfinishedErasures()) == 0 {
+		return nil
 	}
 	if err := s.Catalog.CatchUp(ctx); err != nil {
 		return err
 	}
-	for group, e := range open {
+	for group, e := range s.Catalog.Current().UnfinishedErasures() {
 		cat := s.Catalog.Current()
 		q := aboutDeleted(cat, group, e)
 		q.Clean = true

@@ -14,7 +14,8 @@
 // away simply lacks that note. When all have confirmed, no copy has the data, so neither will any later one.
 //
 // The inventory in package datadir says what happens to each place in a node's folder. Package backup finds the
-// backups, and says when they end (backups.go). The catalog's leader erases deleted groups (deleted.go).
+// backups, and says when they end (backups.go). The catalog's leader erases deleted groups (deleted.go),
+// and lists what their deletion has noted (traces.go).
 //
 // # How it meets the rest
 //

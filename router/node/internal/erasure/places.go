@@ -34,7 +34,7 @@ func placeOf(kind, name string) place {
 
 // presentPlaces returns the places for an erasure that begins now.
 func presentPlaces(ctx context.Context, view *partition.View, cat *catalog.Catalog, group string) ([]place, error) {
-	sharing, isComplete, err := view.SharingGroups(ctx.Done())
+	all, isComplete, err := sharingPlaces(ctx, view, group)
 	if err != nil {
 		return nil, err
 	}
@@ -42,12 +42,6 @@ func presentPlaces(ctx context.Context, view *partition.View, cat *catalog.Catal
 	leftovers, err := view.ErasureLeftovers(now, ctx.Done())
 	if err != nil {
 		return nil, err
-	}
-	var all []place
-	for _, name := range sharing {
-		if name != group {
-			all = append(all, place{Kind: api.RemainsInSharingGroup, Name: name})
-		}
 	}
 	for _, name := range forksOf(cat, group, now).existing {
 		all = append(all, place{Kind: api.RemainsInFork, Name: name})
@@ -58,6 +52,17 @@ func presentPlaces(ctx context.Context, view *partition.View, cat *catalog.Catal
 		}
 	}
 	return limited(all, isComplete), nil
+}
+
+// sharingPlaces returns the other groups that have had a part in a group's transactions.
+func sharingPlaces(ctx context.Context, view *partition.View, group string) (all []place, isComplete bool, err error) {
+	names, isComplete, err := view.SharingGroups(ctx.Done())
+	for _, name := range names {
+		if name != group {
+			all = append(all, place{Kind: api.RemainsInSharingGroup, Name: name})
+		}
+	}
+	return all, isComplete, err
 }
 
 // limited keeps the first places, and notes if there are others.

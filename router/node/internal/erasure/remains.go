@@ -27,12 +27,19 @@ func elsewhere(cat *catalog.Catalog, q question, f forks) (all []api.Remainder) 
 			all = append(all, api.Remainder{Kind: api.RemainsInOriginal, Name: o.Name, Do: "delete the data there too, and erase that group"})
 		}
 	}
+	for _, name := range mirrorsOf(cat, q.Group) {
+		all = append(all, api.Remainder{Kind: api.RemainsInMirror, Name: name, Do: mirrorAdvice})
+	}
+	return append(all, listTraces(cat, q)...)
+}
+
+func mirrorsOf(cat *catalog.Catalog, group string) (names []string) {
 	for _, t := range cat.Tasks {
-		if t.Group == q.Group && t.Definition != nil && t.Definition.Mirror != nil {
-			all = append(all, api.Remainder{Kind: api.RemainsInMirror, Name: t.Name, Do: mirrorAdvice})
+		if t.Group == group && t.Definition != nil && t.Definition.Mirror != nil {
+			names = append(names, t.Name)
 		}
 	}
-	return all
+	return names
 }
 
 // setAside lists this node's folders with earlier states of the group, or of its deleted forks, namesakes and originals.

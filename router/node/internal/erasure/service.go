@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -45,6 +44,7 @@ type Deps struct {
 // Remote is implemented by remote.Caller.
 type Remote interface {
 	AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+	AskGroup(ctx context.Context, group string, q remote.Question, into any) error
 }
 
 // Backups is implemented by backup.Manager.
@@ -63,17 +63,17 @@ type FormerCopies interface {
 type Service struct {
 	Deps
 	cleaner *cleaner
-	// openOfDeleted has the unfinished erasures of deleted groups, as of this node's last step as the catalog's leader.
-	openOfDeleted atomic.Pointer[map[string]catalog.Erasure]
 }
 
+// New returns the node's Service.
+func New(d Deps) *Service { return &Service{Deps: d, cleaner: newCleaner(d)} }
+
 // Subject returns the service's row.
-func Subject(d Deps) subject.Subject {
-	s := &Service{Deps: d, cleaner: newCleaner(d)}
+func (s *Service) Subject() subject.Subject {
 	return subject.Subject{
 		Name: name, Since: engine.FormatTenants,
 		Routes:       erasureroutes.Routes(s),
-		Questions:    subject.Questions{opErase: s.serveQuestion},
+		Questions:    subject.Questions{opErase: s.serveQuestion, opSharing: s.answerSharing},
 		Collectors:   []prometheus.Collector{collector{s}},
 		ByItself:     subject.Steps{OnPrimary: s.step},
 		Run:          s.cleaner.run,
@@ -134,8 +134,8 @@ func (s *Service) answer(ctx context.Context, q question) (a answer) {
 func (s *Service) knowsShard(ctx context.Context, q question) bool {
 	knows := func() bool {
 		if q.IsDeleted {
-			all, _ := s.Catalog.Erasures()
-			return all[q.Group].BeganMillis >= q.Erasure.BeganMillis
+			e, _ := s.Catalog.Current().ErasureOf(q.Group)
+			return e.BeganMillis >= q.Erasure.BeganMillis
 		}
 		g, exists := s.Catalog.Current().Group(q.Group)
 		return exists && g.Shard == q.Shard

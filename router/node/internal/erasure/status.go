@@ -229,10 +229,10 @@ func (s *Service) overdue() map[string]bool {
 			late[c.Group] = s.Self.Clock.Now().UnixMilli() > due
 		}
 	}
-	system, ofDeleted := s.Replicas.System(), s.openOfDeleted.Load()
-	if ofDeleted != nil && system != nil && system.Log.IsLeader() {
-		for group, e := range *ofDeleted {
-			if s.Catalog.Current().WasDeleted(group) { // a namesake's primary reports under that name
+	system, cat := s.Replicas.System(), s.Catalog.Current()
+	if system != nil && system.Log.IsLeader() && !cat.Restore.Pauses() {
+		for group, e := range cat.UnfinishedErasures() {
+			if cat.WasDeleted(group) { // a namesake's primary reports under that name
 				late[group] = s.Self.Clock.Now().After(dueOfDeleted(e))
 			}
 		}

@@ -6,8 +6,9 @@
 //
 // Nodes may briefly disagree on who that is. That only repeats work.
 //
-// A group's deletion waits behind a barrier until the writer has its last write (deletion.go). The writer also purges
-// a group's past (purge.go). The other nodes check that they see its files in their own place (places.go).
+// A group's deletion waits behind a barrier until the writer, or else the group's own task backup, has its last write
+// (deletion.go, savers.go). The writer also purges a group's past (purge.go).
+// The other nodes check that they see its files in their own place (places.go).
 //
 // # What it never does
 //

@@ -51,6 +51,7 @@ type Deps struct {
 	Restorer clusterroutes.Restorer
 	Policies Policies
 	Across   Across
+	Tasks    Tasks
 }
 
 // Policies is implemented by placer.Placer.

@@ -1,0 +1,29 @@
+package catalog
+
+import (
+	"maps"
+	"slices"
+	"testing"
+)
+
+// The catalog's leader looks at the unfinished ones every few seconds, so they are known without a scan.
+func TestTheCatalogKnowsItsUnfinishedErasures(t *testing.T) {
+	counters := map[string]int64{
+		ErasureCounter + "open": 1,
+		ErasureCounter + "done": 2, erasedCounter + "done": 3,
+		erasedCounter + "namesake": 4, // a later deletion has removed its beginning
+	}
+	var c Catalog
+	for _, name := range slices.Sorted(maps.Keys(counters)) {
+		c.addErasure(name, counters[name])
+	}
+	if got := c.UnfinishedErasures(); !maps.Equal(got, map[string]Erasure{"open": {BeganMillis: 1}}) {
+		t.Errorf("the unfinished erasures are %v", got)
+	}
+	if e, _ := c.ErasureOf("done"); e != (Erasure{BeganMillis: 2, DoneMillis: 3}) {
+		t.Errorf("the finished erasure is %+v", e)
+	}
+	if e, hasBegun := c.ErasureOf("namesake"); hasBegun {
+		t.Errorf("a group has inherited %+v", e)
+	}
+}
