@@ -15,6 +15,9 @@ import (
 // SendingDir holds backups that wait for their upload to a bucket.
 const SendingDir = "sending"
 
+// ScratchPrefix begins the names of temporary folders. A start removes them all, so no operator must choose it by chance.
+const ScratchPrefix = "lockstep-scratch-"
+
 // BackupPlacesFile lists the places for backups that the node has had.
 const BackupPlacesFile = "backup-places.json"
 
@@ -52,9 +55,7 @@ func inventory() []place {
 		{pattern: checksDir + "/*" + quarantineSuffix, fate: kept, byShard: true},
 		{pattern: damagedDir + "/*", fate: kept},
 		{pattern: RestoresDir + "/*", fate: kept}, // its shard is the new group's; the node removes it unless a group starts from it
-		{pattern: "duplicate", fate: scratch},
-		{pattern: "salvaging", fate: scratch},
-		{pattern: "catalog-" + strings.Repeat("[A-Z2-7]", 10), fate: scratch}, // as system.MkdirTemp names it, and no operator would
+		{pattern: ScratchPrefix + "*", fate: scratch},
 		{pattern: SendingDir, fate: staged},
 		{pattern: SendingDir + "/cluster-*", fate: scratch}, // the cluster's backup resumes no upload
 

@@ -35,14 +35,17 @@ func nodeSources(t *testing.T) map[string]string {
 
 func TestTheInventoryHasEveryNameThatANodeUses(t *testing.T) {
 	var (
-		constant  = regexp.MustCompile(`(?m)^(?:const |\t)(\w+) += "([^"]+)"`)
+		constant  = regexp.MustCompile(`(?m)^(?:const |\t)(\w+) += (datadir\.ScratchPrefix \+ )?"([^"]+)"`)
 		inFolder  = regexp.MustCompile(`(?:Join|MkdirTemp)\((?:[\w.]*(?:[Dd]ir|\bf)\.Path|[\w.]+\.Data|data), (?:datadir\.)?("[^"]+"|\w+)[,)]`)
 		elsewhere = regexp.MustCompile(`os\.TempDir\(|system\.CreateTemp\(|(?:Mkdir|Create)Temp\(""`)
 	)
 	sources, values := nodeSources(t), map[string][]string{}
 	for _, text := range sources {
 		for _, m := range constant.FindAllStringSubmatch(text, -1) {
-			values[m[1]] = append(values[m[1]], m[2])
+			if m[2] != "" {
+				m[3] = ScratchPrefix + m[3]
+			}
+			values[m[1]] = append(values[m[1]], m[3])
 		}
 	}
 	checked := 0
@@ -82,18 +85,19 @@ func TestWhatACrashLeavesIsListedAndThenRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stays := []string{"aside/2-1", "aside/3-1", "checks/2-4.data", "damaged/abcdefgh.new", "restores/9-1", "catalog-copy"}
-	goes := []string{"duplicate", "salvaging", "catalog-ABCDEFGH23", "sending/cluster-0123456789abcdef"}
+	ofOperator := []string{"catalog-2026-12-01", "catalog-PREUPGRADE", "duplicate", "salvaging"}
+	stays := append([]string{"aside/2-1", "aside/3-1", "checks/2-4.data", "damaged/abcdefgh.new", "restores/9-1"}, ofOperator...)
+	goes := []string{"lockstep-scratch-duplicate", "sending/cluster-0123456789abcdef"}
 	for _, folder := range slices.Concat(stays, goes) {
 		if err := os.MkdirAll(filepath.Join(f.Path, folder, "state"), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	want := []string{"aside/2-1", "checks/2-4.data", "damaged/abcdefgh.new", "restores/9-1", "duplicate", "salvaging", "catalog-ABCDEFGH23"}
+	want := []string{"aside/2-1", "checks/2-4.data", "damaged/abcdefgh.new", "restores/9-1", "lockstep-scratch-duplicate"}
 	if got, err := f.KeptStates([]uint64{2}); err != nil || !slices.Equal(got, want) {
 		t.Errorf("the kept states are %q, want %q: %v", got, want, err)
 	}
-	if got, err := f.UnknownFolders(); err != nil || !slices.Equal(got, []string{"catalog-copy"}) {
+	if got, err := f.UnknownFolders(); err != nil || !slices.Equal(got, ofOperator) {
 		t.Errorf("the unknown folders are %q: %v", got, err)
 	}
 

@@ -15,7 +15,7 @@ import (
 )
 
 // duplicateDir has a duplicate until it is complete.
-const duplicateDir = "duplicate"
+const duplicateDir = datadir.ScratchPrefix + "duplicate"
 
 // KeepDuplicate sets a duplicate of a running replica's state aside, until that is compared with its group.
 func (rc *Reconciler) KeepDuplicate(c *replica.Replica, own outvote.Timeline) error {

@@ -81,7 +81,7 @@ func (s *Service) unknownFolders() (all []api.Remainder) {
 		if path, _ := filepath.Abs(filepath.Join(s.Dir.Path, folder)); path != place {
 			all = append(all, api.Remainder{
 				Kind: api.RemainsInUnknownFolder, Name: folder, Node: s.Self.Config.Name,
-				Do: "no node has made it, so no erasure cleans it: remove it if it is a copy of the node's data",
+				Do: "this version has not made it, so no erasure cleans it: remove it if it is a copy of the node's data",
 			})
 		}
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 // scratchDir lies within the data folder, because the large files can then be linked instead of copied.
-const scratchDir = "salvaging"
+const scratchDir = datadir.ScratchPrefix + "salvaging"
 
 // scratch has duplicates of a data folder's logs and of one state, because a store that opens changes its files.
 // Its owner holds the folder's lock.

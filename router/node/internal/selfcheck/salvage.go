@@ -63,7 +63,7 @@ func (c *Checker) peekCatalog(f *datadir.Dir) (*catalog.Catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	scratch, err := system.MkdirTemp(f.Path, "catalog-")
+	scratch, err := system.MkdirTemp(f.Path, datadir.ScratchPrefix)
 	if err != nil {
 		return nil, err
 	}

@@ -274,7 +274,7 @@ func (m *machine) filesWith(value string) (files []string, failed error) {
 	add(nil, removeTermFiles(folder))
 	stores, err := filepath.Glob(filepath.Join(folder, "checks", "*.data"))
 	add(nil, err)
-	for _, name := range []string{datadir.GroupsDir, datadir.AsideDir, datadir.RestoresDir, "duplicate"} {
+	for _, name := range []string{datadir.GroupsDir, datadir.AsideDir, datadir.RestoresDir, datadir.ScratchPrefix + "duplicate"} {
 		stores = append(stores, filepath.Join(folder, name))
 	}
 	for _, states := range stores {
