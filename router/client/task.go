@@ -263,5 +263,5 @@ func (t *Task) last() uint64 {
 
 // Backups returns the backups that nodes keep of a group, or of all groups if group is empty.
 func (c *Client) Backups(ctx context.Context, group string) (json.RawMessage, error) {
-	return c.administer(ctx, http.MethodGet, "/v1/backups", groupQuery(group), nil)
+	return c.doBody(ctx, &call{method: http.MethodGet, path: "/v1/backups", query: groupQuery(group), long: true}) // a bucket may list slowly
 }

@@ -15,12 +15,14 @@ import (
 	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
+	"lockstep/txlog"
+	"lockstep/txlog/sleep"
 )
 
-// backupListWait limits the wait for all nodes' lists. A bucket may be far away.
-const backupListWait = 10 * time.Second
+// absenceLook is the time between two looks at whether a node that owes its list is still there.
+const absenceLook = 5 * time.Second
 
-var errSlowPlace = errors.New("it did not answer in time: check the place, and this node's way there")
+var errSlowPlace = errors.New("it did not answer in time: check the place and this node's way there, or allow a longer timeout")
 
 // ListLocal returns the backups that this node can read.
 func (bk *Manager) ListLocal(ctx context.Context, group string) (out api.BackupList) {
@@ -71,10 +73,8 @@ func untilDone[T any](ctx context.Context, read func() ([]T, error)) ([]T, error
 }
 
 // Backups lists the backups of all nodes. Names are unique, so a file in a shared place is listed
-// once.
+// once. Only the caller's deadline limits the wait for a place, because a bucket may be silent for a minute.
 func (bk *Manager) Backups(ctx context.Context, group string) (api.BackupList, error) {
-	ctx, cancel := context.WithTimeout(ctx, backupListWait)
-	defer cancel()
 	cat := bk.Catalog.Current()
 	found := make([]api.BackupList, len(cat.Nodes))
 	var asking sync.WaitGroup
@@ -82,7 +82,7 @@ func (bk *Manager) Backups(ctx context.Context, group string) (api.BackupList, e
 		asking.Go(func() {
 			if row.ID == bk.Self.ID {
 				found[i] = bk.ListLocal(ctx, group)
-			} else if err := bk.Remote.AskNode(ctx, row.ID, remote.Question{Op: "backups", Group: group}, &found[i]); err != nil {
+			} else if err := bk.askList(ctx, row.ID, group, &found[i]); err != nil {
 				found[i].Missing = []string{row.Name}
 			}
 		})
@@ -119,6 +119,21 @@ func (bk *Manager) Backups(ctx context.Context, group string) (api.BackupList, e
 		return cmp.Or(cmp.Compare(era(b), era(a)), b.Time.Compare(a.Time), strings.Compare(a.Name, b.Name))
 	})
 	return all, nil
+}
+
+// askList waits for another node's list as long as that node sends its reports.
+func (bk *Manager) askList(ctx context.Context, at txlog.NodeID, group string, into *api.BackupList) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		defer cancel()
+		for sleep.For(ctx, absenceLook) {
+			if _, isThere := bk.Monitor.ReportOf(at); !isThere {
+				return
+			}
+		}
+	}()
+	return bk.Remote.AskNode(ctx, at, remote.Question{Op: "backups", Group: group}, into)
 }
 
 // CheckBackup asks a node that has the backup to read it.

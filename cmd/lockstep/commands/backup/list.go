@@ -17,6 +17,9 @@ import (
 	nodebackup "lockstep/router/node/backup"
 )
 
+// listTimeout allows for several listings of a bucket, each of which may be silent for a minute.
+const listTimeout = 5 * time.Minute
+
 func backupList(a *cli.App) *cobra.Command {
 	var place string
 	var from backupFlags
@@ -33,6 +36,9 @@ neither a cluster nor a key.`,
 		Args: cobra.MaximumNArgs(1),
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		group := strings.Join(args, "")
+		if !cmd.Flags().Changed("timeout") {
+			conn.Timeout = listTimeout
+		}
 		switch {
 		case strings.ContainsAny(group, `/\`):
 			return cli.Usagef("%q is no group: name a folder or a bucket with --from", group)
@@ -49,6 +55,7 @@ neither a cluster nor a key.`,
 		}
 		return a.ShowValue(form, list, func(w io.Writer) error { return backupTable(w, list) })
 	})
+	c.Flags().Lookup("timeout").Usage += "; five minutes by default, because a bucket may list slowly"
 	c.Flags().StringVar(&place, "from", "", "list this `FOLDER` or s3://BUCKET/PREFIX, without a cluster")
 	c.Flags().StringVar(&from.config, "config", "", "read a bucket with the backup.* settings of this node configuration `FILE`")
 	return c
