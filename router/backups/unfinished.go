@@ -1,9 +1,11 @@
 package backups
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 
@@ -20,8 +22,27 @@ type Unfinished struct {
 // Staged returns the files in a staging folder and below. The folder need not exist.
 func Staged(dir string) ([]Unfinished, error) { return unfinishedIn(dir, true) }
 
-// Partial returns the partly written files in a folder of backups and below.
-func Partial(dir string) ([]Unfinished, error) { return unfinishedIn(dir, false) }
+// Partial returns the partly written files in the place and in its clusters' folders. Those of a bucket are unfinished uploads.
+func (s *Store) Partial(ctx context.Context) (all []Unfinished, err error) {
+	if s.bucket == nil {
+		return unfinishedIn(s.cfg.Place, false)
+	}
+	begun, err := s.bucket.uploads(ctx, s.bucket.prefix)
+	for _, u := range begun {
+		below := strings.TrimPrefix(u.Key, s.bucket.prefix)
+		folder, name := path.Split(below)
+		b, isRecording := read(name)
+		isInPlace := folder == "" || strings.HasPrefix(folder, "cluster-")
+		if !isInPlace || !isRecording && !IsPack(name) {
+			continue
+		}
+		if !isRecording {
+			b = Backup{Name: name, Time: u.Initiated, Log: true}
+		}
+		all = append(all, Unfinished{Backup: b, Path: strings.TrimSuffix(s.Place(), "/") + "/" + below})
+	}
+	return all, err
+}
 
 func unfinishedIn(dir string, withComplete bool) (all []Unfinished, err error) {
 	entries, err := os.ReadDir(dir)

@@ -44,8 +44,10 @@ func (bk *Manager) notePlace() error {
 type Holdings struct {
 	// ByGroup has those in the present place and in former folders.
 	ByGroup map[string][]Generation
-	// Partial has the partly written files of all groups in those folders.
+	// Partial has the partly written files of all groups in those places.
 	Partial []backups.Unfinished
+	// HidesUploads is the present bucket, if the node may not list its unfinished uploads.
+	HidesUploads string
 	// FormerBuckets aren't read, because the node's endpoint and keys may be those of another store by now.
 	FormerBuckets []string
 }
@@ -82,10 +84,10 @@ func (bk *Manager) addHoldings(ctx context.Context, h *Holdings, place *backups.
 			h.ByGroup[group] = append(h.ByGroup[group], g)
 		}
 	}
-	if place.Shared() {
-		return err
-	}
-	partial, unread := untilDone(ctx, func() ([]backups.Unfinished, error) { return backups.Partial(place.Place()) })
+	partial, unread := untilDone(ctx, func() ([]backups.Unfinished, error) { return place.Partial(ctx) })
 	h.Partial = append(h.Partial, partial...)
+	if place.Shared() && backups.IsRefused(unread) { // that right is optional
+		h.HidesUploads, unread = place.Place(), nil
+	}
 	return errors.Join(err, unread)
 }

@@ -56,6 +56,12 @@ func (s *Service) oldBackups(ctx context.Context, q question) (all []api.Remaind
 		})
 	}
 	all = append(all, s.unfinishedBackups(q, h.Partial)...)
+	if h.HidesUploads != "" {
+		all = append(all, api.Remainder{
+			Kind: api.RemainsInUnfinishedBackup, Name: h.HidesUploads,
+			Do: "the node may not list unfinished uploads, so there may be some: abort them in the bucket, or allow it s3:ListBucketMultipartUploads",
+		})
+	}
 	for i := range all {
 		all[i].Node = s.Self.Config.Name
 	}
@@ -159,7 +165,7 @@ func (s *Service) unfinishedBackups(q question, partial []backups.Unfinished) (a
 		isOfRelative := f.Group != q.Group && slices.Contains(q.names(), f.Group)
 		isLeftPack := f.Group == "" && !isAfter(f.Backup, q.Erasure) && time.Since(f.Time) > clockMargin
 		if isOwn || isOfRelative || isLeftPack {
-			const advice = "it is unsent or partly written, and no restore uses it: remove the file if it stays"
+			const advice = "it is unsent or partly written, and no restore uses it: if it stays, remove the file, or abort its upload in the bucket"
 			all = append(all, api.Remainder{Kind: api.RemainsInUnfinishedBackup, Name: f.Path, Do: advice})
 		}
 	}
