@@ -172,7 +172,7 @@ func (c *fakeCluster) Task(ctx context.Context, _, name string, _ *uint64) (api.
 	return api.TaskStatus{Task: name}, nil
 }
 
-func (c *fakeCluster) DeleteGroup(_ context.Context, group string, wait bool, _ api.Consent) (api.Removal, error) {
+func (c *fakeCluster) DeleteGroup(_ context.Context, group string, wait bool, _ api.LossConsent) (api.Removal, error) {
 	return api.Removal{Group: group, Status: "removed"}, nil
 }
 

@@ -23,7 +23,7 @@ func TestParametersWithoutEffectAreRefused(t *testing.T) {
 		"PUT " + bankPath + "/schema?dry_run":               "dry_run: write true or false",
 		"PUT " + bankPath + "/schema?dry_run=0&dry_run=1":   "dry_run: it is given more than once",
 		"PUT " + bankPath + "/schema?types=true":            "is not a parameter of this request, which takes dry_run, drops, breaks, language, update_time_zones and timeout; it is for GET schema",
-		"DELETE " + bankPath + "?dry_run=true":              "which takes wait, drops and timeout; it is for POST transactions, POST procedure, POST execute, PUT schema, PUT policy, PUT labels and PUT role",
+		"DELETE " + bankPath + "?dry_run=true":              "which takes wait, drops, drops_up_to and timeout; it is for POST transactions, POST procedure, POST execute, PUT schema, PUT policy, PUT labels and PUT role",
 		"DELETE " + bankPath + "?wait=":                     "wait: write true or false",
 		"DELETE /v1/nodes/n1?force=perhaps":                 "force: write true or false",
 		"GET " + bankPath + "/changes?form=0&follow=false":  "did you mean from?",
