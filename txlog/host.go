@@ -128,7 +128,7 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 			NodeRegistryFactory: h.registry,
 			LogDBFactory:        logStoreFactory{fs: h.cfg.fs, disk: h.cfg.Disk, large: h, wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom, voterLacks: h.withheld.voterLacks},
 			LogDB:               logStoreConfig(),
-			FS:                  snapshotFS{underAnyHostName(h.cfg.fs, h.cfg.Dir), h.cfg.Dir},
+			FS:                  snapshotFS{patient(underAnyHostName(h.cfg.fs, h.cfg.Dir), h.cfg.Disk), h.cfg.Dir},
 			Engine: config.EngineConfig{
 				ExecShards: workers, CommitShards: 1, ApplyShards: MaxReplicaGroups,
 				SnapshotShards: snapshotWorkers, CloseShards: closeWorkers,

@@ -2,6 +2,7 @@ package txlog
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -67,20 +68,25 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 	}
 	if f.disk != nil && f.disk.Full() {
 		// On the file system that it recognizes, it allocates its files in advance. That would take all that is left.
-		cfg.Expert.FS = vfs.Wrap(cfg.Expert.FS, noErrors{}) // it accepts no other wrapper
+		cfg.Expert.FS = vfs.Wrap(patient(cfg.Expert.FS, f.disk), noErrors{}) // it accepts no other wrapper
 	}
 	workers := cfg.Expert.Engine.ExecShards
 	s := &logStore{own: workers, disk: f.disk, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
+	if s.dir = filepath.Clean(dirs[0]); f.disk != nil {
+		storeDisks.Store(s.dir, f.disk)
+	}
 	store, err := openLibraryStore(cfg, busy, dirs, walDirs)
 	if err == nil && f.large != nil {
-		store, err = openLargeStore(checkedStore{store, f.large, &s.writing}, cfg.Expert.FS, dirs[0], f.large)
+		store, err = openLargeStore(checkedStore{store, f.large, &s.writing}, patient(cfg.Expert.FS, f.disk), dirs[0], f.large)
 	}
 	if err != nil {
+		storeDisks.Delete(s.dir)
 		return nil, err
 	}
 	s.ILogDB = store
 	if f.stalled != nil {
 		s.stalls = newStallWatch(workers)
+		s.stalls.disk = f.disk
 		go s.stalls.run(stallInterval, f.stalled)
 		s.late = newLateCommits()
 		go s.late.run(s, f.stalled)
@@ -98,6 +104,7 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 // it. And a replica that forgot a change of members could wait forever for the vote of a removed one.
 type logStore struct {
 	raftio.ILogDB
+	dir         string
 	disk        Disk   // may be nil
 	own         uint64 // this wrapper's worker number
 	scratch     [][]raftpb.Update
@@ -281,6 +288,7 @@ func (s *logStore) RemoveNodeData(shard, replica uint64) error {
 
 // Close writes everything that was held back, so that a replica continues where it was.
 func (s *logStore) Close() error {
+	defer storeDisks.Delete(s.dir)
 	defer s.stalls.close()
 	s.late.close()
 	s.mu.Lock()

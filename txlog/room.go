@@ -12,13 +12,15 @@ import (
 	"lockstep/txlog/sleep"
 )
 
-// Disk says what the host's disk can still take. The library stops the process at the first write that fails, so
-// the host asks before. The methods are called concurrently and must be quick.
+// Disk says what the host's disk can still take. A write that finds no space holds up all groups, so the host
+// asks before. The methods are called concurrently. All but AwaitRoom must be quick.
 type Disk interface {
 	// Full reports whether the rest of the disk is needed for the most important writes.
 	Full() bool
 	// BeforeWrite announces a write, and may make room for it.
 	BeforeWrite(bytes int64)
+	// AwaitRoom is called after a write has found no space. It reports whether to try that again.
+	AwaitRoom() bool
 	// TakesEntries reports whether a group's log may grow although the disk is full.
 	TakesEntries(shard uint64) bool
 	// LoadsState does the same for loading a state that has arrived.
@@ -146,8 +148,7 @@ func (t *transport) abandon(in *arrival) {
 // abandonedEnd is never written, because the disk may be full: see snapshotFile.
 const abandonedEnd = "this state was abandoned before its end"
 
-// patientReader makes the loading of a state wait while the disk is full. A failure would stop the process,
-// and again after each start.
+// patientReader makes the loading of a state wait while the disk is full, so that the rest stays for the catalog.
 type patientReader struct {
 	io.Reader
 	disk  Disk

@@ -12,13 +12,14 @@ import (
 // example of entries for a replica that was away. Its writer then waits for buffers that are never
 // returned after an error (record.LogWriter in the library's version of Pebble). The replicas would
 // be silent forever, even after there is room again, while the process looks healthy. So the
-// process ends and is started again.
+// process ends and is started again. With a Disk, writes wait for room instead of failing (patient.go).
 type stallWatch struct {
 	// writes has a counter per worker. It is incremented when a write begins and when it ends, so
 	// it is odd during a write.
 	writes []atomic.Uint64
 	seen   []uint64
 	looks  []int // number of checks that found the same write
+	disk   Disk  // may be nil
 	stop   chan struct{}
 	done   chan struct{}
 }
@@ -61,6 +62,10 @@ func (w *stallWatch) run(interval time.Duration, stalled func(error)) {
 
 // check reports whether a write has been unfinished at each of the last stallLooks checks.
 func (w *stallWatch) check() (stalled bool) {
+	if w.disk != nil && w.disk.Full() {
+		clear(w.looks)
+		return false
+	}
 	for i := range w.writes {
 		now := w.writes[i].Load()
 		if now%2 == 0 || now != w.seen[i] {

@@ -141,9 +141,9 @@ func fillPrimary(ctx context.Context, c *cluster.Cluster) (b injectedFault, err 
 	return b, err
 }
 
-// awaitFullDisk waits until a node stops because its disk is full, or until nothing commits any
-// more: for a while, the log can write to space that it has already allocated. Gaps long before the
-// stop don't count. One shortly before may be the failover, because a node takes some time to end.
+// awaitFullDisk waits until a node hands over or stops because its disk is full, or until nothing commits any
+// more: for a while, the log can write to space that it has already allocated. Gaps long before
+// that don't count. One shortly before may be the failover, because a node takes some time to end.
 func awaitFullDisk(ctx context.Context, c *cluster.Cluster, b injectedFault, m *load.GapMeter) error {
 	n, err := c.Node(b.victim)
 	if err != nil {
@@ -152,6 +152,9 @@ func awaitFullDisk(ctx context.Context, c *cluster.Cluster, b injectedFault, m *
 	for until := time.Now().Add(fullTime); n.PID() != 0; {
 		if m.Now()-m.LastCommit() > int64(load.GapTime) {
 			return b.heal(ctx) // this ends the wait in any case
+		}
+		if primary, err := c.PrimaryNode(ctx); err == nil && primary.Name != n.Name {
+			return nil
 		}
 		if m.Now()-m.LongestGap().Until > int64(load.GapTime) {
 			m.Reset()

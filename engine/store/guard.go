@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"lockstep/txlog/system"
 )
 
 // failure is the first permanent failure of a store's contents.
@@ -86,7 +88,7 @@ func (f *failure) readable() error {
 type guardFS struct {
 	vfs.FS
 	fail *failure
-	disk Disk // may be nil
+	disk Disk // nil: a write that finds no space fails at once
 }
 
 func (g *guardFS) Unwrap() vfs.FS { return g.FS }
@@ -112,6 +114,10 @@ func (g *guardFS) pause(d time.Duration) {
 	}
 }
 
+func (g *guardFS) awaitRoom() bool {
+	return g.disk != nil && !isClosed(g.fail.closing) && g.disk.AwaitRoom()
+}
+
 func (g *guardFS) note(op, path string, err error) error {
 	if err == nil {
 		return nil
@@ -130,7 +136,7 @@ func (g *guardFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 	err := g.refused(!manifest)
 	var f vfs.File
 	if err == nil {
-		f, err = g.FS.Create(name, category)
+		f, err = system.Patiently(g.awaitRoom, func() (vfs.File, error) { return g.FS.Create(name, category) })
 		err = g.note("create", name, err)
 	}
 	switch {
@@ -189,7 +195,7 @@ func (g *guardFS) Rename(oldname, newname string) error {
 	if err := g.refused(false); err != nil {
 		return err
 	}
-	return g.note("rename", newname, g.FS.Rename(oldname, newname))
+	return g.note("rename", newname, system.ChangePatiently(g.awaitRoom, func() error { return g.FS.Rename(oldname, newname) }))
 }
 
 // Remove returns errors without recording them, because a remaining file only wastes
@@ -212,7 +218,7 @@ func (g *guardFS) MkdirAll(dir string, perm os.FileMode) error {
 	if err := g.refused(false); err != nil {
 		return err
 	}
-	return g.note("make directory", dir, g.FS.MkdirAll(dir, perm))
+	return g.note("make directory", dir, system.ChangePatiently(g.awaitRoom, func() error { return g.FS.MkdirAll(dir, perm) }))
 }
 
 // guardFile is a file that is open for writing.
@@ -247,7 +253,10 @@ func (f *guardFile) Write(p []byte) (int, error) {
 		f.fs.pause(fullRetryInterval)
 		return 0, pebble.ErrCancelledCompaction
 	}
-	err := f.change("write", func() error { _, err := f.File.Write(p); return err })
+	err := f.change("write", func() error {
+		_, err := system.WritePatiently(f.fs.awaitRoom, f.File, p)
+		return err
+	})
 	if err != nil {
 		return 0, err
 	}

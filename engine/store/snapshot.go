@@ -100,7 +100,7 @@ func (s *Store) RecoverFrom(r io.Reader, stop <-chan struct{}) error {
 // swap makes c the current contents. If moving the pointer fails, it is unknown where it
 // points, so both contents become unusable.
 func (s *Store) swap(c *contents, rec *recovery) error {
-	marker, _, err := atomicfs.LocateMarker(&guardFS{FS: s.opt.FS, fail: rec.fail}, s.opt.Dir, markerName)
+	marker, _, err := atomicfs.LocateMarker(&guardFS{FS: s.opt.FS, fail: rec.fail, disk: s.opt.Disk}, s.opt.Dir, markerName)
 	if err != nil {
 		rec.discard(c)
 		return diskError("locate the pointer in", s.opt.Dir, err)
@@ -146,7 +146,7 @@ func (r *recovery) discard(c *contents) {
 // error it may return contents that must be discarded.
 func (r *recovery) build(from io.Reader) (*contents, error) {
 	r.discard(nil)
-	fs := &guardFS{FS: r.s.opt.FS, fail: r.fail}
+	fs := &guardFS{FS: r.s.opt.FS, fail: r.fail, disk: r.s.opt.Disk}
 	c, err := r.begin(fs)
 	if err != nil {
 		return c, fmt.Errorf("recover from snapshot: %w", err)

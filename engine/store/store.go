@@ -60,8 +60,8 @@ type Options struct {
 type Disk interface {
 	// Full reports whether the rest of the disk is needed for flushes. Compactions wait meanwhile.
 	Full() bool
-	// MakeRoom is called after a write has found no space. The write is then tried once more.
-	MakeRoom()
+	// AwaitRoom is called after a write has found no space. It reports whether to try that again.
+	AwaitRoom() bool
 }
 
 func (o *Options) validate() error {
@@ -81,9 +81,6 @@ func (o *Options) validate() error {
 		o.FS = vfs.NewMem()
 	case o.FS == nil:
 		o.FS = diskFS()
-	}
-	if o.Disk != nil {
-		o.FS = vfs.OnDiskFull(o.FS, o.Disk.MakeRoom)
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

@@ -42,6 +42,7 @@ func (n *Node) diskSubject() subject.Subject {
 func (n *Node) guardDisk() {
 	const sizeEvery = 2 // rounds; the size takes a moment for each replica
 	meter, log := n.self.Meter, n.self.Log
+	meter.LetWritesWait(n.self.Ctx, log)
 	var dataBytes int64
 	var wasFull, failing bool
 	for round := 0; n.self.Ctx.Err() == nil; round++ {

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"lockstep/txlog/sleep"
 	"lockstep/txlog/system"
 )
 
@@ -19,16 +22,26 @@ const (
 	spareMost  = 256 << 20
 	// lastBytes is the free space below which the next write may fail.
 	lastBytes = 1 << 20
+	// roomPoll is the pause between two attempts of a write that finds no space.
+	roomPoll = 250 * time.Millisecond
 )
 
 // guard keeps a node alive on a disk that fills although writes have stopped, or because other nodes still have room.
 type guard struct {
-	full atomic.Bool
+	full     atomic.Bool
+	patience atomic.Pointer[patience] // nil: no write waits
+	waited   atomic.Bool              // since the disk is full
 
 	mu     sync.Mutex
 	path   string // of the spare file; empty: there is none
 	spare  int64  // its size
 	halved bool   // the rest is for the next start
+}
+
+// patience is how long writes wait for space, and who is told.
+type patience struct {
+	ctx context.Context
+	log *slog.Logger
 }
 
 // floorOf returns the free space below which a disk is full.
@@ -79,18 +92,40 @@ func (m *Meter) KeepSpare(dataBytes int64) error {
 	}
 }
 
-// BeforeWrite makes room for a write whose failure would stop the node. It asks the disk, which takes microseconds.
+// BeforeWrite makes room for a write that all groups wait for. It asks the disk, which takes microseconds.
 func (m *Meter) BeforeWrite(bytes int64) { m.checkDisk(bytes) }
 
-// MakeRoom frees half of the spare file, once. Another program may take that too.
-func (m *Meter) MakeRoom() {
+// LetWritesWait makes AwaitRoom patient until ctx ends. Before that call a write fails, so that a start never hangs.
+func (m *Meter) LetWritesWait(ctx context.Context, log *slog.Logger) {
+	m.guard.patience.Store(&patience{ctx, log})
+}
+
+// AwaitRoom is called after a write has found no space. It frees some or pauses, and reports whether to try again.
+func (m *Meter) AwaitRoom() bool {
+	if m.makeRoom() {
+		return true
+	}
+	p := m.guard.patience.Load()
+	if p == nil {
+		return false
+	}
+	if !m.guard.waited.Swap(true) {
+		p.log.Error("the disk has no space left, so this node waits; make room, or restart the node, which frees the last space that it has kept aside")
+	}
+	return sleep.For(p.ctx, roomPoll)
+}
+
+// makeRoom frees half of the spare file, once. Another program may take that too.
+func (m *Meter) makeRoom() (freed bool) {
 	g := &m.guard
 	g.full.Store(true)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.halved && g.spare > 0 {
-		g.halved = g.shrink(g.spare/2) == nil // otherwise the write fails, and reports the disk's trouble
+	if g.halved || g.spare == 0 {
+		return false
 	}
+	g.halved = g.shrink(g.spare/2) == nil // otherwise the next write tries again
+	return g.halved
 }
 
 // checkDisk notes whether the disk is full. It takes the mutex only when nothing is left, because every write of a log waits for it.
@@ -102,7 +137,7 @@ func (m *Meter) checkDisk(writing int64) (free, floor int64) {
 	free, floor = int64(min(available, 1<<62)), m.floorOf(total)
 	switch {
 	case free < writing+lastBytes:
-		m.MakeRoom()
+		m.makeRoom()
 	case free < floor:
 		m.guard.full.Store(true)
 	case free > 2*floor: // the spare file is at most one floor, so freeing it never ends the state
@@ -115,7 +150,11 @@ func (m *Meter) checkDisk(writing int64) (free, floor int64) {
 func (g *guard) grow(wanted, room int64) (grew bool, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.full.Load() { // a write has just needed the room
+		return false, nil
+	}
 	g.halved = false
+	g.waited.Store(false)
 	size := min(wanted, g.spare+spareLeast, g.spare+room)
 	if g.path == "" || size <= g.spare {
 		return false, nil

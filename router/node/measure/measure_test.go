@@ -2,6 +2,7 @@ package measure
 
 import (
 	"context"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -92,7 +93,15 @@ func TestTheSpareFileIsFreedInTwoSteps(t *testing.T) {
 	want("below the floor", spareLeast, true)
 	free = 0
 	m.BeforeWrite(1)
-	m.MakeRoom()
+	if m.AwaitRoom() {
+		t.Error("a write is repeated during the start, although nothing more was freed")
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	m.LetWritesWait(ctx, slog.New(slog.DiscardHandler))
+	waits := m.AwaitRoom()
+	if stop(); !waits || m.AwaitRoom() {
+		t.Error("a write must wait until the node stops")
+	}
 	want("without a free byte", spareLeast/2, true)
 	m = start()
 	want("after a start", 0, true)

@@ -68,7 +68,7 @@ func (c *Replica) LacksRoom() bool {
 // WaitsForDisks reports whether the group takes no writes, because too many of its disks are nearly full.
 func (c *Replica) WaitsForDisks() bool { return c.disksFull.Load() }
 
-// mayFlush is false on a full disk, where a failed flush would stop the node. The log has all that is left out.
+// mayFlush is false on a full disk, whose rest the catalog needs. The log has all that is left out.
 func (c *Replica) mayFlush() bool { return c.Group == catalog.SystemGroup || !c.set.Self.Meter.Full() }
 
 // DataBytes returns the size of all replicas. What is in memory counts twice, because the log has it too.
