@@ -11,16 +11,15 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// Measuring reads all of a group's data. The pause after it is a multiple of its duration. It shrinks as
-// the group fills, because a purge may have made room that only a measurement finds.
+// Measuring reads all of a group's data. The pause after it is a multiple of its duration. It is short in
+// a full group, because a purge may have made room that only a measurement finds.
 const (
 	measureTimeout   = 24 * time.Hour
 	measurePauseMin  = time.Second
-	measurePause     = 1000
-	measurePauseNear = 100
+	measurePause     = 200
 	measurePauseFull = 10
-	// measureByteTime estimates a measurement that another primary has made.
-	measureByteTime = 10 * time.Nanosecond
+	// inheritedTime stands for the duration of a measurement that another primary has made, or still owed.
+	inheritedTime = time.Second
 )
 
 // quotaJobs is the primary's work for a group's quota.
@@ -45,7 +44,7 @@ func (sup *Supervisor) propagateQuota(c *replica.Replica) {
 	}
 	jobs := replica.Local[quotaJobs](c)
 	if jobs.last.Load() == nil && has.Quota.Measured { // a new primary has better things to do
-		jobs.last.Store(&measurement{of: has, ended: time.Now(), took: time.Duration(has.Quota.Size) * measureByteTime})
+		jobs.last.Store(&measurement{of: engine.Position{Schema: has.Schema}, ended: time.Now(), took: inheritedTime})
 	}
 	switch limit := row.Settings().Quota; {
 	case limit != has.Quota.Limit:
@@ -80,8 +79,6 @@ func (m *measurement) isOutdated(now engine.Position) bool {
 		return false
 	case m.failed || now.Quota.Full():
 		factor = measurePauseFull
-	case now.Quota.Size > now.Quota.Limit/4*3:
-		factor = measurePauseNear
 	}
 	return time.Since(m.ended) > max(measurePauseMin, factor*m.took)
 }
