@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine/dedup"
 	"lockstep/engine/keyspace"
+	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/rows"
 	"lockstep/engine/schema"
@@ -134,6 +135,17 @@ func (m *Machine) deleteDropRecords(d *drop) {
 	}
 }
 
+// tablesBeside returns the tables of a schema, and the dropped ones that are kept.
+func (ds *drops) tablesBeside(c *program.Compiled) []schema.TableLayout {
+	layouts := slices.Clone(c.Layout.Tables)
+	for _, d := range ds.list {
+		if d.Column == "" {
+			layouts = append(layouts, d.Table)
+		}
+	}
+	return layouts
+}
+
 // deleteUnused deletes the data of tables and indexes, unless the present schema, a kept
 // drop or an earlier revision needs it. The last of these to let go deletes it.
 func (m *Machine) deleteUnused(tables, indexes []uint32) {
@@ -141,13 +153,7 @@ func (m *Machine) deleteUnused(tables, indexes []uint32) {
 		return
 	}
 	usedTables, usedIndexes := map[uint32]bool{}, map[uint32]bool{}
-	layouts := slices.Clone(m.compiled.Layout.Tables)
-	for _, d := range m.drops.list {
-		if d.Column == "" {
-			layouts = append(layouts, d.Table)
-		}
-	}
-	for _, t := range layouts {
+	for _, t := range m.drops.tablesBeside(m.compiled) {
 		usedTables[t.ID] = true
 		for _, x := range t.Indexes {
 			usedIndexes[x.ID] = true

@@ -26,6 +26,7 @@ type DryRunOptions struct {
 	Trace      bool
 	// ReadsSchema says that the caller may read the schema, which the group's access table doesn't decide.
 	ReadsSchema bool
+	Restores    bool // as in entry.Item
 }
 
 // DryRun executes a procedure or steps as the next transaction after the view, and reports what
@@ -40,6 +41,7 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		return nil, fmt.Errorf("prepare a dry run: %w", err)
 	}
 	it := entry.Item{ID: entry.ID{Key: o.ID, Caller: o.Who.Name}, Token: o.Who.Token, Proc: int32(t.Proc), Params: t.Params, Source: t.Source}
+	it.Restores = o.Restores
 	prog, params, ok := m.bind(m.compiled, &it)
 	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
 		return nil, &InputError{"dry_run", "it takes a procedure or steps; try a run's procedure with the params of one row, and an import with lockstep import --dry-run"}

@@ -44,9 +44,10 @@ type executor struct {
 
 	directRun  *program.SQLRun // nil until it is needed
 	stale      bool            // the present item is a SQL transaction that must be evaluated again
-	overQuota  bool            // the present item is an operation that the quota has refused
 	trying     bool            // it is a dry run on the snapshot of its evaluation
 	rehearsing bool            // it has been certified in another history
+
+	quotaItem
 
 	endings []program.Ending // of the last transaction function
 
@@ -73,7 +74,8 @@ func (e *executor) init(held *tasks, who *callers, dropped *drops, trace func(*p
 // none. If wanted is false, the outcome's result is valid only until the next use of e.
 func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program, params value.Value, nowMillis int64, wanted bool) (outcome.Outcome, error) {
 	e.rows.Begin()
-	e.executions, e.stale, e.overQuota = e.executions[:0], false, false
+	e.executions, e.stale = e.executions[:0], false
+	e.quotaItem = quotaItem{restores: it.Restores}
 	e.emitted.Reset()
 	e.prepare(b, it, prog, params, nowMillis)
 	judged := nowMillis
@@ -121,7 +123,7 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 }
 
 func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program, params value.Value, nowMillis int64) {
-	e.limits = program.DefaultLimits()
+	e.limits, e.acknowledges = program.DefaultLimits(), false
 	e.meter = lang.Meter{Limit: program.CostLimit}
 	e.tx = lang.Tx{
 		Item: &it.ID, Revision: int64(e.revision), Seed: b.Seed,

@@ -55,7 +55,7 @@ func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topi
 
 // runFile executes an operation of files. Speculation never does.
 func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
-	if m.isFull() && file.AddsData(c.Operation, c.Params) { // its pieces can't be undone
+	if m.refusesGrowth() && file.AddsData(c.Operation, c.Params) { // its pieces can't be undone
 		return value.Value{}, 0, m.refuseAsFull()
 	}
 	env := file.Env{Caller: c.Caller, Revision: c.Revision, NowMillis: c.NowMillis}

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 
 	"lockstep/engine/file"
 	"lockstep/engine/keyspace"
@@ -15,7 +16,8 @@ import (
 )
 
 // A quota limits the size of a group: the bytes of its rows, index entries, messages, timers and files, before
-// compression. Outcomes, the feed and the state of consumers don't count, because no delete could free them.
+// compression. Outcomes, the feed, the state of consumers and the tables that only earlier revisions have
+// don't count, because no delete could free them.
 //
 // Only a group with a quota counts. Each item adds its own growth. Data that was there before, or that goes
 // by whole ranges, escapes that. So the primary measures a snapshot now and then, and logs the difference.
@@ -27,7 +29,9 @@ import (
 //	delayed calls, runs of schedules              wait as if they were held, and use up no attempt
 //	schema changes that build or convert          fail, and discard what they have built
 //
-// All other operations pass. A fork or a restored group starts without a quota, until its own settings arrive.
+// All other operations pass, and so do items that restore lost data. A program that acknowledges a message may
+// exceed the limit by a tenth. Beyond that its message stays, and uses up no attempt.
+// A fork or a restored group starts without a quota, until its own settings arrive.
 
 const (
 	quotaSpace = 0x12
@@ -36,6 +40,13 @@ const (
 	opCorrectSize = "quota.correct"
 
 	quotaFormat = 1 // of the record
+
+	// overdraftShare limits what acknowledging programs may add. A consumer could otherwise feed itself for ever.
+	overdraftShare = 10
+	// prefixBytes is the length of a keyspace.Prefix.
+	prefixBytes = 5
+	// stillFull is quotaState.fullUntil while the group is full.
+	stillFull = math.MaxInt64
 
 	fullMessage = "the group has reached its quota, and takes nothing that adds data; delete some, or raise quota in the group's settings"
 )
@@ -57,6 +68,15 @@ type quotaState struct {
 	building int64 // the part of counted that the backfills of the present schema change have indexed
 	measured bool
 	serial   uint64 // rises when counted gets a new base, so that no correction applies twice
+
+	fullUntil uint64 // the last revision at which the group was full; it outlasts the quota
+}
+
+// quotaItem is what the quota knows of the present item.
+type quotaItem struct {
+	restores     bool // see entry.Item
+	acknowledges bool // its present program has run an ack step
+	overQuota    bool // it is an operation that the quota has refused
 }
 
 func quotaSubject() subject {
@@ -93,7 +113,7 @@ func (m *Machine) setQuota(limit int64) {
 	case limit > 0:
 		m.quota.limit = limit
 	case m.quota.limit > 0:
-		m.quota = quotaState{serial: m.quota.serial + 1}
+		m.quota = quotaState{serial: m.quota.serial + 1, fullUntil: m.quota.fullUntil}
 	default:
 		return
 	}
@@ -117,7 +137,12 @@ func (m *Machine) saveQuota() {
 	if q.measured {
 		measured = 1
 	}
-	stored := record.AppendNumbers([]byte{quotaFormat}, uint64(q.limit), uint64(q.counted), uint64(q.building), measured, q.serial)
+	if m.isFull() {
+		q.fullUntil = stillFull
+	} else if q.fullUntil == stillFull {
+		q.fullUntil = m.revision
+	}
+	stored := record.AppendNumbers([]byte{quotaFormat}, uint64(q.limit), uint64(q.counted), uint64(q.building), measured, q.serial, q.fullUntil)
 	overlayRecords{&m.executor}.Set([]byte{quotaSpace}, stored)
 }
 
@@ -132,7 +157,10 @@ func readQuota(from record.Source) (quotaState, error) {
 		return quotaState{}, err
 	}
 	d := openRecord(stored, quotaFormat)
-	q := quotaState{limit: int64(d.Number()), counted: int64(d.Number()), building: int64(d.Number()), measured: d.UpTo(1) == 1, serial: d.Number()}
+	q := quotaState{
+		limit: int64(d.Number()), counted: int64(d.Number()), building: int64(d.Number()),
+		measured: d.UpTo(1) == 1, serial: d.Number(), fullUntil: d.Number(),
+	}
 	return q, endRecord(&d, "quota")
 }
 
@@ -173,9 +201,21 @@ func (e *executor) growthSince(mark overlay.Mark) (int64, error) {
 	return e.rows.Growth(mark, isCounted, weight[string])
 }
 
+// refusesGrowth reports whether the present program must not add data.
+func (e *executor) refusesGrowth() bool {
+	q := e.machine.presentQuota()
+	switch {
+	case e.restores || !q.Full():
+		return false
+	case e.acknowledges:
+		return q.Size-q.Limit >= q.Limit/overdraftShare
+	}
+	return true
+}
+
 // exceedsQuota reports whether the present item has added to a full group since a mark.
 func (e *executor) exceedsQuota(since overlay.Mark) (bool, error) {
-	if !e.machine.isFull() {
+	if !e.refusesGrowth() {
 		return false, nil
 	}
 	growth, err := e.growthSince(since)
@@ -191,7 +231,7 @@ func (e *executor) refuseAsFull() *program.Abort {
 // undoIfFull undoes the present item if the quota refuses it.
 func (m *Machine) undoIfFull(prog *program.Program) (refused bool, err error) {
 	refused = m.overQuota
-	if !refused && (prog.Operation == nil || prog.Operation.Name == "topic.append") {
+	if !refused && (prog.Operation == nil || prog.Operation.AddsData) {
 		refused, err = m.exceedsQuota(overlay.Mark{})
 	}
 	if refused {
@@ -246,6 +286,10 @@ func (v *View) MeasureSize(pace func(bytes int) error) (correction program.Typed
 	if err != nil || q.limit == 0 {
 		return correction, false, err
 	}
+	past, err := v.keptForThePast()
+	if err != nil {
+		return correction, false, err
+	}
 	const paceBytes = 64 << 10
 	var size int64
 	read := 0
@@ -255,7 +299,9 @@ func (v *View) MeasureSize(pace func(bytes int) error) (correction program.Typed
 			if stored == nil {
 				stored = []byte{} // the store may return nil for an empty value
 			}
-			size += weight(key, stored)
+			if !past[string(key[:min(len(key), prefixBytes)])] {
+				size += weight(key, stored)
+			}
 			read += len(key) + len(stored)
 			if read >= paceBytes {
 				stop, read = pace(read), 0
@@ -268,4 +314,29 @@ func (v *View) MeasureSize(pace func(bytes int) error) (correction program.Typed
 	}
 	correction = program.NewOperation(opCorrectSize, nil, value.OfInt(size-q.counted), value.OfUint(q.serial)).Own()
 	return correction, size != q.counted || !q.measured, nil
+}
+
+// keptForThePast returns the prefixes of the tables and indexes that stay only for reads of earlier revisions.
+func (v *View) keptForThePast() (map[string]bool, error) {
+	h, err := loadHistory(v.reader)
+	if err != nil || len(h.schemas) == 0 {
+		return nil, err
+	}
+	kept := map[string]bool{}
+	for _, past := range h.schemas {
+		for _, id := range past.tables {
+			kept[string(keyspace.Prefix(keyspace.Rows, id))] = true
+		}
+		for _, id := range past.indexes {
+			kept[string(keyspace.Prefix(keyspace.Indexes, id))] = true
+		}
+	}
+	dropped, err := loadDrops(v.reader)
+	for _, t := range dropped.tablesBeside(v.compiled) {
+		delete(kept, string(keyspace.Prefix(keyspace.Rows, t.ID)))
+		for _, x := range t.Indexes {
+			delete(kept, string(keyspace.Prefix(keyspace.Indexes, x.ID)))
+		}
+	}
+	return kept, err
 }

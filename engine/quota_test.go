@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/entry"
 	"lockstep/engine/file"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -154,4 +155,117 @@ func TestACorrectionAppliesOnceAndAForkHasNoQuota(t *testing.T) {
 	}
 	l.restore(l.backup(), false)
 	l.must(l.send("root", note(51)))
+}
+
+func TestAFullGroupPostponesSchedules(t *testing.T) {
+	l := newLab(t, engine.NewestFormat, fmt.Sprintf(quotaSchema, "")+"schedules: {once: {every: 10s, call: note, params: {id: 50}}}")
+	l.must(l.send("root", note(1)))
+	l.leaveRoom(0)
+	for range 5 {
+		l.wait(10_000)
+	}
+	if rows := len(l.scan("notes")); rows != 1 {
+		t.Fatalf("the full group has %d rows", rows)
+	}
+	due := func() int64 { return orFail(l.machine.Agenda(l.millis, 100)).Schedules[0].LastDueMillis }
+	waiting := due()
+	l.must(l.run("", engine.SetQuota(0)))
+	l.wait(1)
+	if rows := len(l.scan("notes")); rows != 2 || due() != (waiting/10_000+1)*10_000 || due() > l.millis-30_000 {
+		t.Errorf("with room, there are %d rows, and the schedule went from %d to %d at %d", rows, waiting, due(), l.millis)
+	}
+}
+
+// consumerLab has a consumer whose messages are dead after one failure.
+type consumerLab struct {
+	*lab
+	reader topic.Ref
+}
+
+func newConsumerLab(t *testing.T, messages int) consumerLab {
+	l := consumerLab{newQuotaLab(t), topic.Ref{Topic: "mail", Consumer: "reader"}}
+	l.must(l.run("root", topic.PutConsumer(l.reader, topic.Config{Attempts: 1, LeaseMillis: 1000}, topic.From{})))
+	for range messages {
+		l.must(l.run("root", topic.Append("mail", []topic.Draft{{Value: []byte("1")}})))
+	}
+	return l
+}
+
+func (l consumerLab) ackWith(d topic.Delivery, step string) outcome.Reply {
+	return l.send("root", fmt.Sprintf(`{"steps": [{"ack": {"receipt": "'%s'"}}, %s]}`, d.Receipt, step))
+}
+
+func insertNote(id int) string {
+	return fmt.Sprintf(`{"insert": {"table": "notes", "row": {"id": %d, "text": "'%s'"}}}`, id, strings.Repeat("x", 40))
+}
+
+func TestAcknowledgementsExceedAQuotaByATenth(t *testing.T) {
+	l := newConsumerLab(t, 10)
+	l.leaveRoom(0)
+	got, _ := l.receive(l.reader)
+	passed := 0
+	for passed < 8 && l.ackWith(got[passed], insertNote(100+passed)).Outcome.Committed {
+		passed++
+	}
+	q := l.machine.Position().Quota
+	if v := l.ackWith(got[passed], insertNote(200)); !v.IsFull() || passed == 0 || q.Size < q.Limit+q.Limit/10 || q.Size > q.Limit+q.Limit/10+100 {
+		t.Fatalf("%d passed, the quota is %+v, and the next got %+v", passed, q, v)
+	}
+	l.must(l.ackWith(got[passed], `{"update": {"table": "notes", "key": [1], "set": {"text": "row.text"}}}`))
+	l.must(l.ackWith(got[passed+1], `{"delete": {"table": "notes", "key": [1]}}`))
+	if v := l.send("root", note(300)); !v.IsFull() {
+		t.Errorf("the next transaction has no ack, but got %+v", v)
+	}
+}
+
+func TestAFullGroupUsesUpNoAttemptOfAMessage(t *testing.T) {
+	l := newConsumerLab(t, 1)
+	take := func() topic.Delivery {
+		t.Helper()
+		got, _ := l.receive(l.reader)
+		if len(got) != 1 {
+			t.Fatalf("the message is gone: %+v", orFail(l.view().Topics().Consumer(l.reader)))
+		}
+		return got[0]
+	}
+	giveBack := func(d topic.Delivery) { l.must(l.run("root", topic.Retry(l.reader, []string{d.Receipt}, 0, ""))) }
+
+	d := take()
+	l.must(l.run("", engine.SetQuota(1)))
+	l.measure()
+	if v := l.ackWith(d, insertNote(100)); !v.IsFull() {
+		t.Fatalf("far beyond the quota: %+v", v)
+	}
+	giveBack(d)
+	take()
+	for range 5 { // its lease expires
+		l.wait(1000)
+	}
+	d = take()
+	l.must(l.run("", engine.SetQuota(0)))
+	l.reopen(l.backup())
+	giveBack(d) // the refusal is older than the room
+
+	giveBack(take())
+	if s := orFail(l.view().Topics().Consumer(l.reader)); s.Dead != 1 {
+		t.Errorf("with room, a failure counts again, but the consumer is %+v", s)
+	}
+}
+
+func TestARestoringItemPassesTheQuotaAndCounts(t *testing.T) {
+	l := newQuotaLab(t)
+	l.leaveRoom(0)
+	row, _ := program.ParseTransaction([]byte(note(50)), l.machine.Compiled())
+	upload := file.Write{Path: "a", Key: "a", Data: make([]byte, 500), Step: file.Step{Begin: true, Finish: true}}
+	for i, typed := range []program.Typed{row, upload.Operation()} {
+		it := entry.Item{
+			ID: entry.ID{Key: fmt.Sprint("restore", i), Caller: "root"}, Token: tokenOf("root"), Restores: true,
+			Proc: int32(typed.Proc), Source: typed.Source, Params: typed.Params,
+		}
+		batch := entry.Batch{Origin: l.origin(), TimeMillis: l.millis, SchemaVersion: l.machine.Compiled().Version, Items: []entry.Item{it}}
+		l.must(l.log(entry.AppendBatch(nil, &batch)))
+	}
+	if v := l.send("root", note(51)); !v.IsFull() || l.measure() {
+		t.Errorf("the next transaction got %+v, or the count was wrong", v)
+	}
 }

@@ -84,6 +84,7 @@ type topicState struct {
 // topicEnv describes the machine's present state to package topic.
 func (m *Machine) topicEnv() topic.Env {
 	env := topicEnvAt(m.Position(), &m.retention, m.compiled, m.feed.Extent().GroupStart)
+	env.FullUntil = m.quota.fullUntil
 	if env.Filters = &m.topics.filters; env.Guards && m.parts.Len() > 0 {
 		env.Parts = &m.parts
 	}
@@ -115,6 +116,7 @@ func (e *executor) Ack(t *schema.Topic, consumer, receipt string) (*program.Abor
 		ref.Topic = t.Name
 	}
 	e.markAck(receipt)
+	e.acknowledges = true
 	return e.chargeStep(topic.AckStep(overlayRecords{e}, e.machine.topicEnv(), ref, receipt))
 }
 

@@ -43,6 +43,7 @@ type call struct {
 	retryIfFull bool      // retry if the queue is full (stream lines)
 	waiting     bool      // a goroutine waits on answered; otherwise done settles the call
 	abandoned   bool      // never answered, so the orderer owns it forever
+	restores    bool      // see Request.restores
 	cleared     bool      // its caller was found to be allowed to see the outcome
 
 	audited *api.AuditedBatch // usually nil
@@ -109,7 +110,7 @@ func (s *Server) putCall(c *call) {
 	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
 	c.op, c.answer, c.heldSince, c.since, c.cleared, c.line = nil, order.Answer{}, time.Time{}, 0, false, nil
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
-	c.name, c.audited, c.from = entry.ID{}, nil, nil
+	c.name, c.audited, c.from, c.restores = entry.ID{}, nil, nil, false
 	c.payer, c.parsing, c.sent = nil, nil, time.Time{}
 	s.calls.Put(c)
 }

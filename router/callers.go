@@ -282,7 +282,7 @@ func permitted(who *callers.Token, right callers.Right, group string) *api.Probl
 // the id is looked up first: the transaction may have run while the caller still had the right.
 func (c *call) checkRights(t *program.Typed) (at step, stop bool) {
 	j := c.group.Judge(c.who, t)
-	c.audited = j.Audited
+	c.audited, c.req.Item.Restores = j.Audited, c.restores && j.HasQuota
 	if j.Named && !c.begun {
 		c.req.Item.ID.Caller, c.req.Item.Token = c.who.Name, c.who.Token
 	}

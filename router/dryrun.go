@@ -102,7 +102,7 @@ func (s *Server) answerDryRun(rq *Request, f *localGroup, v View, typed *program
 	if unfit := f.Judge(rq.Caller.Who(), typed).Unfit; unfit != nil { // the engine doesn't know what only nodes refuse
 		return refusedRead(unfit)
 	}
-	o := engine.DryRunOptions{ID: id, Trace: rq.Flag(paramTrace, false)}
+	o := engine.DryRunOptions{ID: id, Trace: rq.Flag(paramTrace, false), Restores: rq.restores()}
 	o.ReadsSchema = rq.Require(callers.View, f.name) == nil
 	_, _ = rand.Read(o.Seed[:]) // it never fails
 	d, refusal, err := v.(dryRunView).DryRun(typed, o)

@@ -180,7 +180,7 @@ func (c *fakeCluster) GroupSettings(context.Context, string) (settings.Settings,
 	return settings.Settings{}, &api.Problem{Code: "not_implemented", Detail: "this node does not serve settings"}
 }
 
-func (c *fakeCluster) PutGroupSettings(ctx context.Context, group string, _ []byte) (settings.Settings, error) {
+func (c *fakeCluster) PutGroupSettings(ctx context.Context, group string, _ []byte, _ bool) (settings.Settings, error) {
 	return c.GroupSettings(ctx, group)
 }
 

@@ -145,7 +145,7 @@ func (rq *Request) Operate(op *Operation, result any) (revision uint64, p *api.P
 	}
 	c := s.getCall(f, nil, rq.Deadline)
 	defer s.putCall(c)
-	c.op, c.key, c.who = op, op.Key, rq.Caller.Who()
+	c.op, c.key, c.who, c.restores = op, op.Key, rq.Caller.Who(), rq.restores()
 	if !op.EndsUpload {
 		c.sent = rq.senderClock()
 	}

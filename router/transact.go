@@ -51,7 +51,7 @@ func (s *Server) transact(rq *Request) *api.Problem {
 // serveCall runs the call of a request, answers with its outcome, and returns it to the pool.
 func (s *Server) serveCall(rq *Request, c *call) *api.Problem {
 	f := c.group
-	c.who, c.from = rq.Caller.Who(), rq.HTTP.RemoteAddr()
+	c.who, c.from, c.restores = rq.Caller.Who(), rq.HTTP.RemoteAddr(), rq.restores()
 	c.payer, c.parsing, c.sent = rq.Caller, rq.parsing, rq.senderClock()
 	if rq.traced != nil {
 		c.req.Trace = &rq.traced.order

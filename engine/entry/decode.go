@@ -360,9 +360,10 @@ func DecodeItem(src []byte, it *Item) (rest []byte, err error) {
 func (r *Reader) item(it *Item) {
 	*it = Item{Proc: -1}
 	flags := r.byte("flags")
-	if flags&^(flagKeyed|flagInline|flagCalled) != 0 || flags&flagCalled != 0 && r.kind != KindCalls {
+	if flags&^(flagKeyed|flagInline|flagCalled|flagRestores) != 0 || flags&flagCalled != 0 && r.kind != KindCalls {
 		r.fail("flags")
 	}
+	it.Restores = flags&flagRestores != 0
 	if flags&flagCalled != 0 {
 		it.ID.Caller, it.Token = r.text(MaxCallerBytes, "caller"), r.text(MaxUserTokenBytes, "token")
 		if r.bad == nil && it.ID.Caller == "" {

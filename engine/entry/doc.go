@@ -35,7 +35,7 @@
 //	skip       = proposer:8 sequence time_ms index item reason
 //	calls      = like batch, but some items name their caller
 //	item       = flags:1 [caller token] id fingerprint:16 program params
-//	flags      = bit 0: client's key; bit 1: inline steps; bit 2: caller (only in calls); others are 0
+//	flags      = bit 0: client's key; bit 1: inline steps; bit 2: caller (only in calls); bit 3: restores; others are 0
 //	id         = key                        (bit 0 set)
 //	           | session:8 counter          (bit 0 clear)
 //	program    = source                     (bit 1 set)

@@ -6,9 +6,10 @@ import (
 )
 
 const (
-	flagKeyed  = 1 << 0
-	flagInline = 1 << 1
-	flagCalled = 1 << 2
+	flagKeyed    = 1 << 0
+	flagInline   = 1 << 1
+	flagCalled   = 1 << 2
+	flagRestores = 1 << 3
 )
 
 const (
@@ -58,6 +59,9 @@ func AppendItem(dst []byte, it *Item) []byte {
 	}
 	if it.ID.Caller != "" {
 		flags |= flagCalled
+	}
+	if it.Restores {
+		flags |= flagRestores
 	}
 	dst = append(dst, flags)
 	if it.ID.Caller != "" {

@@ -84,6 +84,9 @@ type Item struct {
 	// Token is the id of the token that the caller (ID.Caller) has presented; empty if
 	// there is no caller.
 	Token string
+	// Restores means that the item brings back lost data, which no quota stops. It needs format 10.
+	// The proposer must check that its sender could also raise the quota.
+	Restores bool
 }
 
 // Origin identifies the proposer of an entry, so that it finds the waiting requests when

@@ -31,6 +31,8 @@ type Operation struct {
 	Own bool
 	// Since is the first format with the operation, if that is later than its subject's; else 0.
 	Since uint32
+	// AddsData is that of its declaration.
+	AddsData bool
 }
 
 // Subject returns the first part of the name, which says what executes the operation.
@@ -65,6 +67,8 @@ type OperationType struct {
 	// Uncached is for operations with many different targets, such as paths. Each target is another
 	// source, and would displace programs that are costly to compile.
 	Uncached bool
+	// AddsData means that a quota judges it like a transaction. All its writes must be undoable.
+	AddsData bool
 }
 
 // These declare the params of operations.
@@ -131,7 +135,7 @@ func (c *Compiled) CompileOperation(source []byte, find func(name string) (Opera
 	if !ok || len(op.Targets) != declared.Targets || declared.Uses == nil && !op.Own {
 		return nil, noOperation(source)
 	}
-	op.Since = declared.Since
+	op.Since, op.AddsData = declared.Since, declared.AddsData
 	p := c.builtIn(op.Name, declared.Params)
 	if p.Operation = op; !op.Own {
 		p.uses = declared.Uses(op.Targets)

@@ -32,7 +32,7 @@ func Operations() program.Operations {
 	end, revision := program.BoolParam("end"), program.UintParam("revision")
 	receipts := program.Param{Name: "receipts", Type: lang.Type{Kind: lang.KList, Elem: &lang.Type{Kind: lang.KString}}}
 	return program.Operations{
-		opAppend:    {Targets: 1, Uses: usesTopicEnd, Params: []program.Param{program.BytesParam("messages")}},
+		opAppend:    {Targets: 1, Uses: usesTopicEnd, AddsData: true, Params: []program.Param{program.BytesParam("messages")}},
 		opHousekeep: {Targets: 1},
 		opConfigure: {Targets: 3, Uses: usesDeadLetters, Params: []program.Param{program.BytesParam("config"), end, revision, program.BoolParam("start")}},
 		opSeek:      {Targets: 2, Uses: usesWholeTopic, Params: []program.Param{end, revision}},

@@ -163,7 +163,7 @@ func (c *consumer) finish(p *pending) {
 // fail ends a delivery without success. The message is offered again at a time, or is dead.
 func (c *consumer) fail(p *pending, atMillis int64, reason string) {
 	if p.state == leased {
-		if !p.failed {
+		if !p.failed && p.revision > c.tx.FullUntil {
 			p.failures++
 		}
 		p.failed, c.lastError = true, reason

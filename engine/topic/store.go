@@ -34,6 +34,9 @@ type Env struct {
 	Parts     Parts // nil: they hold nothing
 	// KeepsUsedIDs means that an id stays used after its record has ended.
 	KeepsUsedIDs bool
+	// FullUntil is the last revision at which the group's quota refused data. Deliveries up to it count no failure,
+	// because their work may have been refused.
+	FullUntil uint64
 	// Paused reports whether the group's timers are paused. Old messages then stay. It may be nil.
 	Paused func() (bool, error)
 

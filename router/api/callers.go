@@ -179,6 +179,8 @@ type Judgement struct {
 	Unfit *program.Refusal
 	// Audited is nil unless the transaction belongs in the audit log.
 	Audited *AuditedBatch
+	// HasQuota also means that the group's log takes entry.Item.Restores.
+	HasQuota bool
 }
 
 // AuditedBatch is a batch of a run or an import.

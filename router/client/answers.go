@@ -183,6 +183,7 @@ type GroupStatus struct {
 	Tasks      []TaskBrief       `json:"tasks"`
 
 	SchemaChange *SchemaChange `json:"schema_change,omitempty"` // nil: none is in progress
+	Quota        *Quota        `json:"quota,omitempty"`         // nil: the group has none, or no primary
 }
 
 // SchemaChange is a schema change in progress.

@@ -37,6 +37,9 @@ func (c *Client) newRequest(ctx context.Context, r *call, target string, body io
 	} else {
 		req.Header.Set("Lockstep-Clock", strconv.FormatInt(time.Now().Unix(), 10)) // for the age of ids
 	}
+	if isRestoring(ctx) {
+		req.Header.Set("Lockstep-Restores", "true")
+	}
 	c.authorize(req)
 	return req, nil
 }

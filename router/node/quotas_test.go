@@ -1,12 +1,15 @@
 package node_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
 )
 
 func TestAQuotaStopsEveryRouteUntilDataIsDeleted(t *testing.T) { simulate(t, testAQuota) }
@@ -58,4 +61,108 @@ func testAQuota(t *testing.T) {
 	m.untilStatus("no group has a quota", func(s *api.ClusterStatus) bool {
 		return !slices.ContainsFunc(s.Groups, func(g api.GroupStatus) bool { return g.Quota != nil })
 	})
+}
+
+// fillQuota gives a group a quota that it has exceeded.
+func (m *member) fillQuota(group string) {
+	m.t.Helper()
+	m.must("PUT", "/v1/groups/"+group+"/files/ballast", strings.Repeat("x", 9000))
+	m.must("PUT", "/v1/groups/"+group+"/settings", `{"quota": "4KiB"}`)
+	m.untilStatus(group+" is full", func(s *api.ClusterStatus) bool {
+		return slices.ContainsFunc(s.Groups, func(g api.GroupStatus) bool {
+			return g.Name == group && g.Quota != nil && g.Quota.UsedBytes > g.Quota.LimitBytes
+		})
+	})
+}
+
+func TestOnlyWhoMayRaiseAQuotaRestoresBeyondIt(t *testing.T) { simulate(t, testRestoringBeyondAQuota) }
+
+func testRestoringBeyondAQuota(t *testing.T) {
+	const group, bill, restores = "/v1/groups/shop", `{"procedure": "bill"}`, "Lockstep-Restores: true"
+	nodes := cluster(t, 2, 0)
+	m := nodes[0]
+	m.createOnce("shop", `"n1"`)
+	m.fillQuota("shop")
+	root, writer, keeper := m.grant("", "root", "admin"), m.grant("", "app", "writer"), m.grant("", "keeper", "writer", "operator")
+	tenant := m.grant("", "tenant", "admin@shop")
+	m.answers(root, "PUT", "/v1/auth", `{"enabled": true}`, 200)
+	for i, at := range nodes { // n2 forwards
+		awaits(t, "the node knows that authentication is on", func() bool {
+			status, _ := at.as("", "GET", "/v1/groups", "")
+			return status == 401
+		})
+		path := fmt.Sprint(group, "/files/", i)
+		at.send("POST", group+"/transactions", bill, bearer(keeper), restores).is(200)
+		at.send("POST", group+"/transactions", bill, bearer(keeper)).is(409, "group_full")
+		at.send("POST", group+"/transactions", bill, bearer(writer), restores).is(409, "group_full")
+		at.send("POST", group+"/transactions", bill, bearer(tenant), restores).is(409, "group_full")
+		at.answers(tenant, "PUT", group+"/settings", `{"quota": "none"}`, 403, "whole cluster")
+		at.answers(tenant, "PUT", group+"/settings", `{"quota": "4KiB", "key_retention": "2h"}`, 200)
+		at.send("PUT", path, "x", bearer(writer), restores).is(409, "group_full")
+		if a := at.send("PUT", path, "x", bearer(keeper), restores); a.status/100 != 2 {
+			t.Errorf("a restored file got %d %s", a.status, a.body)
+		}
+	}
+}
+
+func TestSlowALostPartIsRepairedInAFullGroup(t *testing.T) { simulate(t, testRepairInAFullGroup) }
+
+func testRepairInAFullGroup(t *testing.T) {
+	const repair = "/v1/groups/us/repair"
+	nodes := cluster(t, 6, 0)
+	n1, n4 := nodes[0], nodes[3]
+	n1.createBank("eu", `"n1"`)
+	n1.createBank("us", `"n5", "n4", "n6"`, "old")
+	n4.awaitBalance("us", "old", 100)
+	n4.stop()
+	const open = `"procedure": "open", "params": {"id": "new", "owner": "A", "balance": 7}`
+	n1.must("POST", "/v1/groups/eu/transactions", `{"id": "lost", "parts": [{"group": "eu", `+open+`}, {"group": "us", `+open+`}]}`)
+	nodes[4].crash()
+	nodes[5].crash()
+	n4.start()
+	n1.answerHas("", "/v1/groups/us/recover", `"token"`)
+	n1.rebuild("us")
+	n1.answerHas("", repair, `"id":"lost"`)
+
+	n1.fillQuota("us")
+	n1.refuses("POST", "/v1/groups/us/transactions", "{"+open+"}", 409, "group_full", "quota")
+	var list api.MissingParts
+	if err := json.Unmarshal([]byte(n1.must("GET", repair, "")), &list); err != nil {
+		t.Fatal(err)
+	}
+	n1.must("POST", repair, fmt.Sprintf(`{"revision": %d}`, list.Missing[0].Revision))
+	n1.awaitBalance("us", "new", 7)
+}
+
+func TestWritesAreRefusedBesideAFullAndASilentNode(t *testing.T) {
+	simulate(t, testAFullAndASilentNode)
+}
+
+func testAFullAndASilentNode(t *testing.T) {
+	const total, path, bill = 100 << 30, "/v1/groups/shop/transactions", `{"procedure": "bill"}`
+	var free atomic.Uint64
+	free.Store(total / 2)
+	nodes := cluster(t, 3, 0, func(c *node.Config) {
+		if c.Name == "n2" {
+			node.Disk(c, func() (uint64, uint64) { return free.Load(), total })
+		}
+	})
+	m := nodes[0]
+	m.createOnce("shop", `"n1", "n2", "n3"`)
+	answers := func(want int) {
+		t.Helper()
+		awaits(t, fmt.Sprint("a write gets ", want), func() bool {
+			status, _ := m.as("", "POST", path+"?timeout=1", bill)
+			return status == want
+		})
+	}
+	free.Store(total / 1000)
+	m.untilStatus("n2 is full", func(s *api.ClusterStatus) bool {
+		return slices.ContainsFunc(s.Troubles, func(x api.Trouble) bool { return strings.Contains(x.What, "the copies on n2 take no more data") })
+	})
+	answers(200)
+	nodes[2].crash()
+	answers(507)
+	free.Store(total / 2)
+	answers(200)
 }

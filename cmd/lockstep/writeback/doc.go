@@ -14,6 +14,7 @@
 // [Restore] adds delayed calls and files, and names what it leaves out. A call keeps its sender, and
 // the target checks it against its present schema. Calls and files are written under conditions too.
 //
+// Its writes pass the target's quota if the caller could raise it.
 // Holds make its requests wait, and its requests are retried after a failover, like any others. It
 // neither pauses nor resumes timers. The package keeps no state. An interrupted run is simply repeated.
 package writeback

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"lockstep/cmd/lockstep/internal/selection"
+	"lockstep/engine/outcome"
 	"lockstep/router/client"
 )
 
@@ -56,7 +57,11 @@ func Restore(ctx context.Context, c *client.Client, o Options, e Extent) (*Summa
 	}
 	r.summary.PlannedAt = r.PlannedAt
 	r.nameWhatIsLeftOut(ctx, tables)
-	return r.summary, r.restore(ctx, tables)
+	err = r.restore(client.Restoring(ctx), tables)
+	if client.HasCode(err, outcome.CodeFull) {
+		err = fmt.Errorf("%w; a write-back passes the quota if you are also an operator or admin of the whole cluster", err)
+	}
+	return r.summary, err
 }
 
 // restore keeps an order in which no newer call meets the restored rows, no restored row lacks its

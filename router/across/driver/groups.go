@@ -56,6 +56,8 @@ type Prepare struct {
 	Typed bool `json:",omitzero"`
 	// Concludes runs the part within the decision. Only a group with coordinator.ConcludeFormat can.
 	Concludes bool `json:",omitzero"`
+	// Restores lets a lost part pass the quota. Set it only if the group has one, because released nodes don't know it.
+	Restores bool `json:",omitzero"`
 }
 
 // Operation returns the request in the form for the log.

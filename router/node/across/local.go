@@ -160,6 +160,7 @@ func (gs *Groups) fill(ctx context.Context, r *order.Request, c *replica.Replica
 	}
 	// The orderer issues the id and nobody else repeats it, so the item needs no fingerprint.
 	r.Item = entry.Item{ID: r.Item.ID, Proc: int32(op.Proc), Params: op.Params, Source: op.Source}
+	r.Item.Restores = q.Prepare != nil && q.Prepare.Restores
 	if who := q.sender(); who.IsTask() { // the log fences by the item's caller
 		r.Item.ID.Caller, r.Item.Token = who.Name, who.Token
 	}

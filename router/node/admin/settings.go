@@ -45,7 +45,7 @@ func (adm *Admin) groupRow(ctx context.Context, group string) (catalog.Group, er
 }
 
 // PutGroupSettings changes some settings of a group in the catalog.
-func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []byte) (settings.Settings, error) {
+func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []byte, rulesQuotas bool) (settings.Settings, error) {
 	for {
 		if err := adm.Catalog.CatchUp(ctx); err != nil {
 			return settings.Settings{}, err
@@ -69,7 +69,12 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		if err := checkSettingsFormat(adm.Catalog.Current(), group, stored); err != nil {
 			return settings.Settings{}, err
 		}
-		if all, _ := settings.Parse(next); g.LastCopy.Serve && all.LastCopy == settings.LastCopyStop {
+		all, _ := settings.Parse(next)
+		if all.Quota != g.Settings().Quota && !rulesQuotas {
+			const detail = "/quota: it protects the other groups, so only an operator or admin of the whole cluster may change it"
+			return settings.Settings{}, &api.Problem{Code: "forbidden", Group: group, Detail: detail}
+		}
+		if g.LastCopy.Serve && all.LastCopy == settings.LastCopyStop {
 			if err := adm.checkStop(g); err != nil {
 				return settings.Settings{}, err
 			}
@@ -85,7 +90,6 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		}
 		adm.Catalog.Refresh()
 		adm.Supervisor.Reassess()
-		all, _ := settings.Parse(next)
 		return adm.shown(all), nil
 	}
 }

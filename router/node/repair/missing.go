@@ -119,7 +119,7 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 				_, _ = c.Operate(ctx, participant.Decide{Attempt: request.Attempt}.Operation())
 			}
 		}()
-		if done.Results, err = rp.prepareAgain(ctx, group, who, loss, request.Attempt); err != nil {
+		if done.Results, err = rp.prepareAgain(ctx, c, who, loss, request.Attempt); err != nil {
 			return done, err
 		}
 	}
@@ -160,7 +160,10 @@ func notMissing(group string, revision uint64) error {
 }
 
 // prepareAgain prepares the lost documents under a new attempt, and returns their results.
-func (rp *Repairer) prepareAgain(ctx context.Context, group string, who access.Who, loss participant.Loss, attempt string) (results []json.RawMessage, err error) {
+func (rp *Repairer) prepareAgain(
+	ctx context.Context, c *replica.Replica, who access.Who, loss participant.Loss, attempt string,
+) (results []json.RawMessage, err error) {
+	group := c.Group
 	g, err := rp.Groups.Find(ctx, group)
 	if err != nil {
 		return nil, err
@@ -171,7 +174,7 @@ func (rp *Repairer) prepareAgain(ctx context.Context, group string, who access.W
 	for giveUp := time.Now().Add(settleWait); len(results) < len(loss.Documents); {
 		v, err := rp.Groups.Prepare(ctx, g, &driver.Prepare{
 			Prepare: participant.Prepare{Attempt: attempt, Index: len(results), ID: note.ID, Note: note.Encode(), Waits: true},
-			Who:     who, Document: loss.Documents[len(results)],
+			Who:     who, Document: loss.Documents[len(results)], Restores: c.HasQuota(),
 		})
 		switch refusal, refused := errors.AsType[*program.Refusal](err); {
 		case refused:
@@ -182,7 +185,7 @@ func (rp *Repairer) prepareAgain(ctx context.Context, group string, who access.W
 			results = append(results, v.Outcome.Result)
 		case v.Kind != outcome.Held:
 			return nil, &api.Problem{Code: "in_doubt", Group: group, Step: v.Outcome.Step, Detail: fmt.Sprintf("the part aborts with %s: %s%s", v.Outcome.Code, v.Outcome.Message, advice)}
-		case v.IsFull() || time.Now().After(giveUp):
+		case time.Now().After(giveUp):
 			return nil, &api.Problem{Code: v.Outcome.Code, Group: group, Detail: v.Outcome.Message}
 		default:
 			process.Sleep(ctx, settlePause)

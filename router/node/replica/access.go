@@ -89,6 +89,7 @@ func (c *Replica) CheckRole(role []byte, appliedMillis int64) []tree.Problem {
 // depends on rows.
 func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 	answer := c.judgeAccess(who, t)
+	answer.HasQuota = c.HasQuota()
 	if answer.Refusal == nil {
 		answer.Unfit = cmp.Or(c.checkFormat(t), c.checkDefaults(t))
 		answer.Audited = c.audited(who, t)

@@ -118,6 +118,9 @@ func (c *Replica) checkWritable() error {
 	return nil
 }
 
+// HasQuota reports whether the group's size is limited.
+func (c *Replica) HasQuota() bool { return c.State.Position().Quota.Limit > 0 }
+
 // HasPrimary reports whether a primary is known.
 func (c *Replica) HasPrimary() bool {
 	_, _, ok := c.Log.Leader()

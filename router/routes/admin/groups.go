@@ -39,8 +39,8 @@ type Groups interface {
 type Settings interface {
 	// GroupSettings returns all settings of a group, including defaults.
 	GroupSettings(ctx context.Context, group string) (settings.Settings, error)
-	// PutGroupSettings changes only the keys in a JSON object.
-	PutGroupSettings(ctx context.Context, group string, change []byte) (settings.Settings, error)
+	// PutGroupSettings changes only the keys in a JSON object. It refuses another quota without rulesQuotas.
+	PutGroupSettings(ctx context.Context, group string, change []byte, rulesQuotas bool) (settings.Settings, error)
 }
 
 type groupHandlers struct {
@@ -192,5 +192,5 @@ func (h groupHandlers) getSettings(ctx context.Context, rq *router.Request) *api
 const unversionedCommandLine = "lockstep"
 
 func (h groupHandlers) putSettings(ctx context.Context, rq *router.Request) *api.Problem {
-	return rq.Reply(h.settings.PutGroupSettings(ctx, rq.Group, rq.Body()))
+	return rq.Reply(h.settings.PutGroupSettings(ctx, rq.Group, rq.Body(), rq.RulesQuotas()))
 }
