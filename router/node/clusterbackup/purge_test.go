@@ -114,6 +114,23 @@ func TestAPurgeRemovesADeletedGroupEntirely(t *testing.T) {
 	}
 }
 
+func TestAPurgeEmptiesAFormerFolder(t *testing.T) {
+	f, w, _ := sharingPacks(t)
+	former := w.cfg.Place.Within(FolderName(w.cluster, 7)).Place()
+	if err := os.CopyFS(former, os.DirFS(w.Place())); err != nil {
+		t.Fatal(err)
+	}
+	f.purge(w, "tenant")
+	ofTenant, _ := filepath.Glob(filepath.Join(former, "tenant*"))
+	ofOther, _ := filepath.Glob(filepath.Join(former, "other*"))
+	if len(ofTenant) > 0 || len(ofOther) == 0 {
+		t.Errorf("the former folder has %v and %v", ofTenant, ofOther)
+	}
+	if f.look(w); f.newest()["tenant"] != 5 || w.losses > 0 {
+		t.Errorf("the newest point has %v, after %d losses", f.newest(), w.losses)
+	}
+}
+
 func (f *fake) expire(w *Writer) {
 	f.t.Helper()
 	set, err := w.lookAtAll(f.t.Context())
