@@ -94,7 +94,7 @@ func (w *Writer) expireDeleted(ctx context.Context, set *Set) error {
 		}
 	}
 	if len(floors) == 0 {
-		return w.remove(ctx, set.spentMarks())
+		return w.remove(ctx, w.store, set.spentMarks())
 	}
 	if err := w.beginRepacking(ctx); err != nil {
 		return err
@@ -174,10 +174,10 @@ func (w *Writer) purgeFolder(ctx context.Context, folder *backups.Store, floor f
 		if len(packs) > 0 || slices.ContainsFunc(slices.Collect(maps.Values(set.packErrors)), backups.IsMissing) {
 			continue
 		}
-		if err := w.remove(ctx, append(logs, set.signsOfPurged(floor)...)); err != nil {
+		if err := w.remove(ctx, folder, append(logs, set.signsOfPurged(floor)...)); err != nil {
 			return found, err
 		}
-		return found, cmp.Or(w.remove(ctx, states), set.unreadPack())
+		return found, cmp.Or(w.remove(ctx, folder, states), set.unreadPack())
 	}
 	return found, fmt.Errorf("purged logs keep coming back to %s: stop any other writer of that folder, and try again", folder.Place())
 }
@@ -275,7 +275,7 @@ func (w *Writer) purgePacks(ctx context.Context, set *Set, names map[string]bool
 			return err
 		}
 	}
-	return w.removeIn(ctx, set.store, slices.Sorted(maps.Keys(names)))
+	return w.remove(ctx, set.store, slices.Sorted(maps.Keys(names)))
 }
 
 // replacePack changes the links in place, because the mergers share them.

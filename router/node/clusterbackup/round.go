@@ -291,6 +291,6 @@ func (w *Writer) removeReplaced() {
 	names := slices.DeleteFunc(slices.Clone(w.replaced), w.inPlace.has)
 	if len(names) > 0 {
 		w.replaced = slices.DeleteFunc(w.replaced, func(name string) bool { return !w.inPlace.has(name) })
-		w.begin(&w.removing, 0, func(ctx context.Context) error { return w.remove(ctx, names) })
+		w.begin(&w.removing, 0, func(ctx context.Context) error { return w.remove(ctx, w.store, names) })
 	}
 }

@@ -63,7 +63,7 @@ func (w *Writer) tidy(ctx context.Context, set *Set) error {
 	if err != nil {
 		return err
 	}
-	err = w.remove(ctx, append(points, files...))
+	err = w.remove(ctx, w.store, append(points, files...))
 	if repack {
 		select {
 		case w.repacking <- struct{}{}:
@@ -76,11 +76,7 @@ func (w *Writer) tidy(ctx context.Context, set *Set) error {
 }
 
 // remove goes on past files that are locked.
-func (w *Writer) remove(ctx context.Context, names []string) error {
-	return w.removeIn(ctx, w.store, names)
-}
-
-func (w *Writer) removeIn(ctx context.Context, folder *backups.Store, names []string) error {
+func (w *Writer) remove(ctx context.Context, folder *backups.Store, names []string) error {
 	refusals := make([]error, len(names))
 	removing, ctx := errgroup.WithContext(ctx)
 	removing.SetLimit(maxLogs)
@@ -248,7 +244,7 @@ func (w *Writer) repack(ctx context.Context, set *Set, r *retention) (failed err
 			}
 			replaced = append(replaced, pack.Name)
 		}
-		if err := w.remove(ctx, replaced); err != nil {
+		if err := w.remove(ctx, w.store, replaced); err != nil {
 			return err
 		}
 	}
