@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,21 +39,16 @@ func (s *Service) FullBackup(ctx context.Context, since time.Time, order bool) (
 	if s.writer.Load() != nil {
 		return s.localFull(q)
 	}
+	if at, _, ok := s.currentWriter(); ok && at.ID != s.Self.ID {
+		return s.askFull(ctx, at, q)
+	}
 	cat := s.Catalog.Current()
-	possible := s.when() != ""
-	for _, row := range cat.Nodes {
-		if row.ID == s.Self.ID {
-			continue
-		}
-		heard, answers := s.Monitor.PeerReport(row.ID)
-		r, configured := reportOf(&heard)
-		if answers && configured && !r.Since.IsZero() {
-			return s.askFull(ctx, row, q)
-		}
-		possible = possible || configured || !answers
+	isSilent := func(row catalog.Node) bool {
+		_, answers := s.Monitor.PeerReport(row.ID)
+		return row.ID != s.Self.ID && !answers
 	}
 	switch {
-	case !possible:
+	case !s.anyNodeShips(cat) && !slices.ContainsFunc(cat.Nodes, isSilent):
 		return full, &api.Problem{Code: "invalid", Detail: "no node backs up the cluster: " +
 			"set backup.dir and backup.cluster, or write a backup yourself with lockstep cluster backup --full --out FOLDER"}
 	case cat.Restore.Pauses():

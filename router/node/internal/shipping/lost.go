@@ -70,7 +70,7 @@ func (s *Service) readSaved() (savedLogs, error) {
 	since := map[uint64]time.Time{} // the first point of each log's folder
 	folders, err := clusterbackup.Folders(ctx, s.place)
 	for _, f := range folders {
-		if f.Points == 0 || f.Cluster != s.Dir.Cluster().String()[:16] {
+		if f.Points == 0 || f.Cluster != s.clusterDigits() {
 			continue
 		}
 		p, err := f.Newest(ctx)

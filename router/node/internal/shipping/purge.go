@@ -191,7 +191,7 @@ func (s *Service) removeSingle(ctx context.Context, group string, isWanted func(
 	}
 	files, err := s.place.List(ctx, group)
 	for _, b := range files {
-		if b.Cluster == s.Dir.Cluster().String()[:16] && isWanted(b) {
+		if b.Cluster == s.clusterDigits() && isWanted(b) {
 			removed = true
 			err = cmp.Or(err, s.place.Remove(ctx, b.Name))
 		}

@@ -76,6 +76,11 @@ func (r report) handOver(now time.Time) report {
 	return report{Since: now, Point: r.Point, Folder: r.Folder, Checked: r.Checked, Full: r.Full, Note: r.Note, Error: r.Error, inherited: r.Error != ""}
 }
 
+// writesBefore reports whether a node has its turn, and counts as the writer rather than another one. That may be the zero report.
+func (r report) writesBefore(other report) bool {
+	return !r.Since.IsZero() && (other.Since.IsZero() || other.GivesWay && !r.GivesWay)
+}
+
 func (r report) encrypts() bool {
 	return r.Recipients != "" && r.Recipients != recipientsUnset && r.Recipients != recipientsNone
 }

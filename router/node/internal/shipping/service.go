@@ -144,6 +144,9 @@ func (s *Service) Subject() subject.Subject {
 	return row
 }
 
+// clusterDigits names this cluster in the names of files and folders.
+func (s *Service) clusterDigits() string { return s.Dir.Cluster().String()[:16] }
+
 // interval is the time between two rounds. A total loss costs up to two of them.
 func (s *Service) interval() time.Duration { return cmp.Or(s.Self.Config.BackupInterval, time.Second) }
 

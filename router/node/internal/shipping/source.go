@@ -49,7 +49,7 @@ func (s *Service) Ends(ctx context.Context) (api.LogEnds, error) {
 		recovered = 0
 	}
 	ends := api.LogEnds{
-		Backup: clusterbackup.FolderName(s.Dir.Cluster().String()[:16], recovered), Time: s.Self.Clock.Now().UTC().Truncate(time.Millisecond),
+		Backup: clusterbackup.FolderName(s.clusterDigits(), recovered), Time: s.Self.Clock.Now().UTC().Truncate(time.Millisecond),
 		Groups: make([]api.LogEnd, 1+len(cat.Groups)),
 	}
 	ends.Groups[0] = first

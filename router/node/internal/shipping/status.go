@@ -48,7 +48,7 @@ func (r *report) checkAge(now time.Time) (age, most time.Duration) {
 func writerReport(c subject.Cluster) (chosen report, node string, ok bool) {
 	for i := range c.Reports {
 		r, has := reportOf(&c.Reports[i])
-		if has && !r.Since.IsZero() && (!ok || chosen.GivesWay && !r.GivesWay) {
+		if has && r.writesBefore(chosen) {
 			chosen, node, ok = r, c.Reports[i].Name, true
 		}
 	}

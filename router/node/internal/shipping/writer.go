@@ -16,7 +16,7 @@ func (s *Service) currentWriter() (at catalog.Node, r report, ok bool) {
 		if row.ID == s.Self.ID {
 			theirs, answers = s.report(), true
 		}
-		if answers && !theirs.Since.IsZero() && (!ok || r.GivesWay && !theirs.GivesWay) {
+		if answers && theirs.writesBefore(r) {
 			at, r, ok = row, theirs, true
 		}
 	}
