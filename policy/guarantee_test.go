@@ -96,3 +96,28 @@ func TestAForkDoesNotEscapeToANodeThatJoinsLater(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyWhatARequireReadsOfAGroupCanEndIt(t *testing.T) {
+	const large = "double(node.labels.cores) >= 8.0"
+	s := newStory(t)
+	tenant := func(name, home string) Group {
+		return Group{Name: name, Labels: map[string]string{"example.com/home": home, "tenant": name}}
+	}
+	for _, c := range []struct {
+		require  string
+		from, to Group
+		ends     bool
+	}{
+		{"node.labels.region == group.name.split('-')[0]", tenant("eu-bank", ""), tenant("us-bank", ""), true},
+		{"node.labels.region == group.labels['example.com/home']", tenant("a", "eu"), tenant("b", "eu"), false},
+		{"node.labels.region == group.labels['example.com/home']", tenant("a", "eu"), tenant("b", "us"), true},
+		{"node.labels.region == group.labels['example.com/' + 'home']", tenant("a", "eu"), tenant("b", "us"), true},
+	} {
+		for _, require := range [][]string{{c.require}, {c.require, large}} {
+			set := s.set.With(s.copyPolicy(t, "p", "", require...))
+			if got := set.Lifted(set, c.from, c.to, nil, noon); (got != nil) != c.ends {
+				t.Errorf("%s from %v to %v lifts %v", require, c.from, c.to, got)
+			}
+		}
+	}
+}

@@ -44,9 +44,9 @@ func imaginedNodes(nodes []Node, policies []*Policy, groups ...Group) (all []Nod
 	return all, isComplete && len(others) < maxImagined
 }
 
-// withoutComputation matches literal texts, has, and calls that only look at the group. computation matches any other call, or a sum.
+// withoutComputation matches literal texts, has, and calls that only test the group. computation matches any other call, or a sum.
 var (
-	withoutComputation = regexp.MustCompile(`'[^']*'|"[^"]*"|\bhas\(|\bgroup\.[\w.]+\('[^']*'\)`)
+	withoutComputation = regexp.MustCompile(`'[^']*'|"[^"]*"|\bhas\(|\bgroup\.[\w.]+\.(startsWith|endsWith|contains|matches)\('[^']*'\)`)
 	computation        = regexp.MustCompile(`\w\(|\+`)
 )
 

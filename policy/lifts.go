@@ -37,7 +37,7 @@ func firstChanged(before, after []*Policy, g, then Group) *Ban {
 	for _, p := range before {
 		for i, x := range p.require {
 			stays := slices.ContainsFunc(after, func(q *Policy) bool { return q.keeps(p.Require[i]) })
-			readsNewLabels := x.names("group.labels") && !maps.Equal(g.Labels, then.Labels)
+			readsNewLabels := x.tellsApart(g.Labels, then.Labels)
 			readsNewName := x.names("group.name") && g.Name != then.Name
 			mayForbid := readsPlace(&x.outline) || x.names("group.labels") || x.names("group.name")
 			if mayForbid && (!stays || readsNewLabels || readsNewName) {
@@ -46,6 +46,20 @@ func firstChanged(before, after []*Policy, g, then Group) *Ban {
 		}
 	}
 	return nil
+}
+
+// tellsApart reports whether two groups differ in a label that the expression reads.
+func (x *expression) tellsApart(a, b map[string]string) bool {
+	return slices.ContainsFunc(x.survey.Paths, func(path string) bool {
+		label, isLabel := strings.CutPrefix(path, "group.labels.")
+		if !isLabel {
+			readsAll := path == "group" || path == "group.labels"
+			return readsAll && !maps.Equal(a, b)
+		}
+		first, inFirst := a[label]
+		second, inSecond := b[label]
+		return first != second || inFirst != inSecond
+	})
 }
 
 // keeps reports whether the policy requires a condition word for word: alone, or as the first or last of several.
