@@ -13,6 +13,7 @@ info:
     Any node accepts any request, and forwards it if necessary. Every request has a deadline
     (`timeout` or the header `Request-Timeout`, in seconds; 30 by default). `X-Request-Id` is echoed
     or generated. `Lockstep-Clock` may have the sender's clock in Unix seconds, by which the age of a generated id is judged.
+    With `Lockstep-Restores: true`, a single transaction or an upload passes its group's quota, if the caller is an operator of the whole cluster.
     Unknown parameters and invalid values are refused. The exceptions are `_`, and
     extra parameters on the routes for probes, scrapers and browsers (`/healthz?verbose`). A group's
     responses carry `Lockstep-Revision`, the revision that they reflect, and `Lockstep-Lag`, the
@@ -2855,7 +2856,7 @@ components:
         heartbeat_retries: {type: integer, format: int64}
         key_retention: {type: string, description: How long the outcomes of client-supplied ids are kept}
         used_ids: {type: string, enum: [keep, forget], description: 'Whether a committed id stays used after its outcome has ended. Answers leave out the default, keep'}
-        quota: {type: string, description: 'The size at which the group refuses what adds data with 409 `group_full`, such as 50GiB, or none. Answers leave out none'}
+        quota: {type: string, description: 'The size at which the group refuses what adds data with 409 `group_full`, such as 50GiB, or none. Only an operator of the whole cluster may change it. Answers leave out none'}
         timers_per_second: {type: integer, format: int64, description: The most delayed calls and runs of schedules}
         update_windows: {type: array, items: {type: object, additionalProperties: true}}
         file_quota: {type: string, description: 'The most bytes in files and unfinished uploads, such as 100GiB'}
