@@ -73,6 +73,7 @@ func inventory() []place {
 		{pattern: "history", fate: noData},
 		{pattern: "last-term.json", fate: noData},
 		{pattern: SpareFile, fate: noData},
+		{pattern: SpareFile + "-inodes", fate: noData},
 		{pattern: "revoked.crl", fate: noData},
 		{pattern: "shards.json", fate: noData},
 		{pattern: "task.key", fate: noData},

@@ -35,6 +35,7 @@ type guard struct {
 	mu     sync.Mutex
 	path   string // of the spare file; empty: there is none
 	spare  int64  // its size
+	inodes int    // that are known to be kept aside with it
 	halved bool   // the rest is for the next start
 }
 
@@ -71,7 +72,7 @@ func (m *Meter) OpenSpare(path string) error {
 	case err != nil:
 		return fmt.Errorf("find the space that was kept aside: %w", err)
 	case m.Full():
-		return g.shrink(0)
+		return g.shrink(0, 0)
 	}
 	g.spare = info.Size()
 	return nil
@@ -124,7 +125,7 @@ func (m *Meter) makeRoom() (freed bool) {
 	if g.halved || g.spare == 0 {
 		return false
 	}
-	g.halved = g.shrink(g.spare/2) == nil // otherwise the next write tries again
+	g.halved = g.shrink(g.spare/2, spareInodes/2) == nil // otherwise the next write tries again
 	return g.halved
 }
 
@@ -161,7 +162,7 @@ func (g *guard) grow(wanted, room int64) (grew bool, err error) {
 	}
 	f, err := os.OpenFile(g.path, os.O_WRONLY|os.O_CREATE, 0o640)
 	if err == nil {
-		err = errors.Join(system.Allocate(f, g.spare, size), f.Close())
+		err = errors.Join(system.Allocate(f, g.spare, size), f.Close(), g.takeInodes())
 	}
 	if err != nil {
 		return false, fmt.Errorf("keep %d bytes aside for a full disk: %w", size, err)
@@ -170,10 +171,10 @@ func (g *guard) grow(wanted, room int64) (grew bool, err error) {
 	return true, nil
 }
 
-func (g *guard) shrink(size int64) error {
+func (g *guard) shrink(size int64, inodes int) error {
 	f, err := os.OpenFile(g.path, os.O_WRONLY, 0)
 	if err == nil {
-		err = errors.Join(f.Truncate(size), f.Sync(), f.Close()) // some file systems free nothing before the sync
+		err = errors.Join(g.freeInodes(inodes), f.Truncate(size), f.Sync(), f.Close()) // some file systems free nothing before the sync
 	}
 	if err != nil {
 		return fmt.Errorf("free the space that was kept aside: %w", err)

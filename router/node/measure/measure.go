@@ -73,7 +73,7 @@ func usage(ctx context.Context, dir string) (free, total uint64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	return u.Free, u.Total, nil
+	return usableBytes(u.Free, u.InodesFree, u.InodesTotal), u.Total, nil
 }
 
 // Sample returns the last reading, which is at most a second old.

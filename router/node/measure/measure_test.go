@@ -84,6 +84,9 @@ func TestTheSpareFileIsFreedInTwoSteps(t *testing.T) {
 		t.Helper()
 		err := m.KeepSpare(0)
 		info, _ := os.Stat(path)
+		if inodes, _ := os.ReadDir(path + inodesSuffix); int64(len(inodes)) != spareInodes*size/spareLeast {
+			t.Errorf("%s: %d inodes are kept aside", when, len(inodes))
+		}
 		if err != nil || info.Size() != size || m.Full() != full {
 			t.Fatalf("%s: the file has %d bytes, and Full is %t: %v", when, info.Size(), m.Full(), err)
 		}
@@ -109,4 +112,15 @@ func TestTheSpareFileIsFreedInTwoSteps(t *testing.T) {
 	want("just above the floor", 0, true)
 	free = total / 2
 	want("with room again", spareLeast, false)
+}
+
+func TestADiskWithoutInodesHasNoSpace(t *testing.T) {
+	const free = 1 << 40
+	for _, c := range []struct{ freeInodes, totalInodes, want uint64 }{
+		{0, 0, free}, {fewInodes, 1 << 20, free}, {100, 1 << 20, 50 << 20}, {0, 1 << 20, 0},
+	} {
+		if got := usableBytes(free, c.freeInodes, c.totalInodes); got != c.want {
+			t.Errorf("with %d of %d inodes, %d bytes count as free", c.freeInodes, c.totalInodes, got)
+		}
+	}
 }
