@@ -35,7 +35,8 @@ func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
 			return
 		}
 		if chunk.Witness && !t.witness(chunk.ShardID, chunk.ReplicaID) {
-			t.log.Error("refused a witness's snapshot for a replica with data, which would lose its data", "group", chunk.ShardID, "replica", chunk.ReplicaID, "peer", NodeID(from))
+			t.log.Error("refused a witness's snapshot for a replica with data, which would lose its data",
+				"group", chunk.ShardID, "replica", chunk.ReplicaID, "peer", NodeID(from))
 			_ = c.Send([]byte{chunkRefused})
 			return
 		}

@@ -73,7 +73,10 @@ func Workloads() []Workload {
 	all := []Workload{
 		{Name: "transfer", What: "money moved between two accounts", Unit: "accounts", Size: 100_000, Shared: true, AnyBatch: true, make: makeTransfers},
 		{Name: "sql", What: "the same as two UPDATE statements", Unit: "accounts", Size: 100_000, Shared: true, SQL: true, make: makeSQLTransfers},
-		{Name: "groups", What: "transfers, spread over several groups", Unit: "accounts", Size: 10_000, Groups: 10, Shared: true, AnyBatch: true, make: makeTransfers},
+		{
+			Name: "groups", What: "transfers, spread over several groups", Unit: "accounts",
+			Size: 10_000, Groups: 10, Shared: true, AnyBatch: true, make: makeTransfers,
+		},
 		{Name: "across", What: "money moved from one group to another", Unit: "accounts", Size: 10_000, Groups: 2, Across: true, make: makeAcrossTransfers},
 		{Name: "read", What: "rows read by their keys", Unit: "accounts", Size: 10_000, Shared: true, Reads: true, make: makeRowReads},
 		{Name: "smallbank", What: "SmallBank's six procedures", Unit: "customers", Size: 10_000, make: makeSmallBank},

@@ -31,7 +31,8 @@ func commandsBelow(c *cobra.Command) []*cobra.Command {
 
 func TestEveryNameInACommandIsCompleted(t *testing.T) {
 	// These are free text, new names, files, or things that can't be listed cheaply.
-	free := strings.Fields(`ARGUMENT COMMAND DOCUMENT FILE FOLDER ID KEY=VALUE NAME NAME- NAME=VALUE NAME:=JSON NEW OFFSET OLD PATH PREFIX RECEIPT STATEMENT VALUE VERSION`)
+	free := strings.Fields(`ARGUMENT COMMAND DOCUMENT FILE FOLDER ID KEY=VALUE NAME NAME- NAME=VALUE NAME:=JSON
+		NEW OFFSET OLD PATH PREFIX RECEIPT STATEMENT VALUE VERSION`)
 	// These name something new.
 	exceptions := []string{"lockstep restore --group"}
 	subject := regexp.MustCompile(`(?i)^(group|procedure|table|topic|node|task|polic(y|ie))s?\b`)

@@ -13,6 +13,7 @@ func RestoreBeside(group, files string) string {
 
 // RestoreInstead returns the commands that replace a group with its backup. They check that first.
 func RestoreInstead(group, files string) string {
-	return fmt.Sprintf("lockstep backup verify %[2]s && lockstep group delete %[1]s --drops=allow && lockstep restore %[2]s --group %[1]s --with-settings --copies 1",
+	return fmt.Sprintf("lockstep backup verify %[2]s && lockstep group delete %[1]s --drops=allow && "+
+		"lockstep restore %[2]s --group %[1]s --with-settings --copies 1",
 		group, files)
 }

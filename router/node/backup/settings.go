@@ -21,7 +21,8 @@ func takeSettings(spec *api.RestoreSpec, recorded string, cat *catalog.Catalog) 
 	}
 	was, settings, err := parseRecorded(recorded)
 	if (recorded == "" || was.SettingsUnknown) && spec.WithSettings {
-		return refuse("the recording doesn't have the group's settings, because it is from before format 8, was salvaged or was exported without them", "restore it without them")
+		return refuse("the recording doesn't have the group's settings, because it is from before format 8, was salvaged or was exported without them",
+			"restore it without them")
 	}
 	keeps := recorded != "" && !spec.DefaultSettings
 	if keeps && err != nil {

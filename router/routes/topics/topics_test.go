@@ -26,7 +26,8 @@ func TestCredentialsInAWebhookURLAreHidden(t *testing.T) {
 
 func TestAnUnknownFieldListsTheKnownOnes(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"leese": "1m"}`:        "/leese: unknown field; known here: attempts, dead_letters, expect, filter, from, lease, mode, only_create, push; did you mean lease?",
+		`{"leese": "1m"}`: "/leese: unknown field; " +
+			"known here: attempts, dead_letters, expect, filter, from, lease, mode, only_create, push; did you mean lease?",
 		`{"push": {"uri": "x"}}`: "/push/uri: unknown field; known here: headers, secret, url; did you mean url?",
 		`[]`:                     "this value has the wrong JSON type: write an object",
 	} {

@@ -104,7 +104,10 @@ lockstep cluster resume. So you can rehearse this beside the original.`,
 		} else if err != nil {
 			return err
 		}
-		r := &restoreRun{app: a, cmd: cmd, conn: conn, form: form, from: &from, revive: revive, keepSequences: keepSequences, incomplete: incomplete, overrule: overrule}
+		r := &restoreRun{
+			app: a, cmd: cmd, conn: conn, form: form, from: &from,
+			revive: revive, keepSequences: keepSequences, incomplete: incomplete, overrule: overrule,
+		}
 		if r.cl, err = conn.Client(); err != nil {
 			return err
 		}
