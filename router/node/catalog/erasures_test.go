@@ -3,6 +3,7 @@ package catalog
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -25,5 +26,18 @@ func TestTheCatalogKnowsItsUnfinishedErasures(t *testing.T) {
 	}
 	if e, hasBegun := c.ErasureOf("namesake"); hasBegun {
 		t.Errorf("a group has inherited %+v", e)
+	}
+}
+
+func TestARestoredClusterKeepsTheTracesOfDeletedGroups(t *testing.T) {
+	mirror := Trace{Kind: "mirror", Name: "reports"}
+	var restored Catalog
+	for _, name := range TraceCounters("bank", []Trace{mirror}) {
+		if slices.ContainsFunc(restoredCounters(), func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			restored.addTrace(name)
+		}
+	}
+	if traces, isNoted := restored.TracesOf("bank"); !isNoted || !slices.Equal(traces, []Trace{mirror}) {
+		t.Errorf("the traces are %v", traces)
 	}
 }

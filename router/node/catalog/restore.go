@@ -49,10 +49,10 @@ type RestoredTable struct {
 	Most  int // rows, or 0 if only the disk limits them
 }
 
-// restoredCounters are the prefixes of the counters that keep names apart from earlier namesakes, and of
-// those that keep strangers from joining and copies from moving.
+// restoredCounters are the prefixes of the counters that keep names apart from earlier namesakes, of
+// those that keep strangers from joining and copies from moving, and of deleted groups' traces.
 func restoredCounters() []string {
-	return []string{RevisionCounter, EpochCounter, CreatedCounter, tokenCounter, MovesPausedCounter}
+	return []string{RevisionCounter, EpochCounter, CreatedCounter, tokenCounter, MovesPausedCounter, traceCounter}
 }
 
 // RestoredTables lists those tables. Tasks come last, because they need their groups.

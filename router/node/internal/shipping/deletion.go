@@ -1,6 +1,7 @@
 package shipping
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,7 +25,11 @@ const (
 	// deletionWait, so that no write comes between the two.
 	deletionHold = 2 * time.Minute
 	deletionWait = time.Minute
+	// barrierRevisions is the least that a barrier adds to its group: it begins, is prepared, and notes that.
+	barrierRevisions = 3
 )
+
+const anyLossAdvice = "stop the group's writers, or give only drops=allow to accept any loss"
 
 // Across is implemented by across.Service.
 type Across interface {
@@ -61,17 +66,21 @@ func (s *Service) DeleteAfterBackup(ctx context.Context, d Deletion) (api.Remova
 		return d.Remove(ctx, g)
 	}
 
-	barrier, unsaved := s.saveLastWrites(ctx, cat, g, backup)
+	var lost string
+	barrier, err := s.saveLastWrites(ctx, cat, g, backup)
+	if err != nil {
+		lost, err = s.acceptLoss(ctx, cat, g, backup, err, d.Consent)
+	}
+	if lost != "" && d.Consent.UpTo != nil {
+		barrier = cmp.Or(barrier, newBarrier())
+		err = s.holdWritesAt(ctx, cat, g, barrier, *d.Consent.UpTo)
+	}
 	if barrier.Key != "" {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, deletionWait)
 		defer cancel()
 	}
-	var lost string
-	err := d.Check(ctx, g.Name, barrier.Key) // a transaction may have begun during the wait
-	if err == nil && unsaved != nil {
-		lost, err = s.acceptLoss(ctx, cat, g, backup, unsaved, d.Consent)
-	}
+	err = cmp.Or(d.Check(ctx, g.Name, barrier.Key), err) // a transaction may have begun during the wait
 	if err != nil {
 		s.release(g.Name, barrier)
 		return api.Removal{}, err
@@ -104,8 +113,7 @@ func (s *Service) acceptLoss(ctx context.Context, cat *catalog.Catalog, g catalo
 		refusal.Detail = "nothing was deleted: " + lost + "; to delete the group without them, give drops=allow. " +
 			"A command line or client before version 0.2.0 can't send that: upgrade it"
 	case consent.UpTo != nil && revision > *consent.UpTo:
-		refusal.Detail = fmt.Sprintf("nothing was deleted, because your consent ends at revision %d: %s; "+
-			"stop the group's writers, or give only drops=allow to accept any loss", *consent.UpTo, lost)
+		refusal.Detail = fmt.Sprintf("nothing was deleted, because your consent ends at revision %d: %s; %s", *consent.UpTo, lost, anyLossAdvice)
 	default:
 		return lost, nil
 	}
@@ -118,7 +126,7 @@ func (s *Service) saveLastWrites(ctx context.Context, cat *catalog.Catalog, g ca
 	if err := s.awaitSaved(ctx, cat, g, backup); err != nil {
 		return barrier, err
 	}
-	barrier = entry.ID{Key: "delete-group-" + rand.Text()}
+	barrier = newBarrier()
 	if err := s.holdWrites(ctx, cat, g, barrier); err != nil {
 		return barrier, err
 	}
@@ -138,6 +146,28 @@ func (s *Service) awaitSaved(ctx context.Context, cat *catalog.Catalog, g catalo
 		end = s.end(ctx, cat, g)
 	}
 	return backup.save(ctx, end)
+}
+
+func newBarrier() entry.ID { return entry.ID{Key: "delete-group-" + rand.Text()} }
+
+// holdWritesAt makes sure that a group acknowledges no write after the last revision whose loss was accepted.
+func (s *Service) holdWritesAt(ctx context.Context, cat *catalog.Catalog, g catalog.Group, barrier entry.ID, last uint64) error {
+	if s.Monitor.GroupStatus(cat, g).Status == api.HealthNoQuorum { // it acknowledges nothing
+		return nil
+	}
+	err := s.holdWrites(ctx, cat, g, barrier)
+	end := s.end(ctx, cat, g)
+	switch {
+	case err != nil:
+	case end.Error != "":
+		err = errors.New(end.Error)
+	case end.Revision-min(end.Revision, barrierRevisions) > last:
+		err = errors.New("the group has had further writes")
+	default:
+		return nil
+	}
+	detail := fmt.Sprintf("nothing was deleted, because your consent ends at revision %d, and %v; %s", last, err, anyLossAdvice)
+	return &api.Problem{Code: "drops_data", Group: g.Name, Detail: detail}
 }
 
 func (s *Service) holdWrites(ctx context.Context, cat *catalog.Catalog, g catalog.Group, id entry.ID) error {
