@@ -72,6 +72,7 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 	}
 	workers := cfg.Expert.Engine.ExecShards
 	s := &logStore{own: workers, disk: f.disk, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
+	makeStoresPatient()
 	if s.dir = filepath.Clean(dirs[0]); f.disk != nil {
 		storeDisks.Store(s.dir, f.disk)
 	}

@@ -71,7 +71,8 @@ func (f patientFile) Write(p []byte) (int, error) {
 // which nothing else uses.
 type patientStoreFS struct{ pebblefs.FS }
 
-func init() { pebblefs.Default = patientStoreFS{pebblefs.Default} }
+// makeStoresPatient must be called before the first store opens, because that reads the variable.
+var makeStoresPatient = sync.OnceFunc(func() { pebblefs.Default = patientStoreFS{pebblefs.Default} })
 
 // storeDisks has the Disk of each open store, by its folder.
 var storeDisks sync.Map
