@@ -262,7 +262,9 @@ func (m *Machine) countBackfill(since overlay.Mark, converted int64) error {
 	m.quota.building += indexed
 	m.saveQuota()
 	if indexed+converted > 0 && m.isFull() {
-		m.change.addViolation(Violation{Detail: "the new indexes or columns don't fit into the group's quota; delete some data, or raise quota in the group's settings"})
+		m.change.addViolation(Violation{
+			Detail: "the new indexes or columns don't fit into the group's quota; delete some data, or raise quota in the group's settings",
+		})
 	}
 	return nil
 }

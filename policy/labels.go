@@ -80,7 +80,8 @@ func (p *Policy) UnknownLabels(nodes []Node, stored *Policy) (problems []Problem
 		}
 		problems = append(problems, Problem{
 			Fault: tree.Invalid, Pointer: read[label], JSONPointer: "/" + read[label],
-			Detail: fmt.Sprintf("no node has the label %s (%s): correct the name, label a node first, or write future_labels: [%[1]s] if nodes will get it later", label, have),
+			Detail: fmt.Sprintf("no node has the label %s (%s): correct the name, label a node first, "+
+				"or write future_labels: [%[1]s] if nodes will get it later", label, have),
 		})
 	}
 	return problems

@@ -121,14 +121,19 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 		MaxReceiveQueueSize: receiveQueueBytes,
 		Expert: config.ExpertConfig{
 			TransportFactory: &transportFactory{
-				peers: h.cfg.Peers, service: h.cfg.Service, log: h.cfg.Log, disk: h.cfg.Disk, lost: h.lost, yields: h.yields, hasVote: h.registry.hasVote, dropFenced: h.dropFenced,
+				peers: h.cfg.Peers, service: h.cfg.Service, log: h.cfg.Log, disk: h.cfg.Disk,
+				lost: h.lost, yields: h.yields, hasVote: h.registry.hasVote, dropFenced: h.dropFenced,
 				deployment: deployment(h.cfg.Peers.Cluster()), made: func(t *transport) { h.transport = t }, witness: h.isWitness, withheld: h.withheld, catchUp: h.catchUp, grace: h.grace,
 				heartbeat: h.ticks(h.cfg.Profile.HeartbeatTicks), idleBeat: h.election() / idleBeats, others: h.registry.others, loneBeats: h.loneBeats, nonVoter: h.nonVoter, retain: h.retain,
 			},
 			NodeRegistryFactory: h.registry,
-			LogDBFactory:        logStoreFactory{fs: h.cfg.fs, disk: h.cfg.Disk, large: h, wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom, voterLacks: h.withheld.voterLacks},
-			LogDB:               logStoreConfig(),
-			FS:                  snapshotFS{patient(underAnyHostName(h.cfg.fs, h.cfg.Dir), h.cfg.Disk), h.cfg.Dir},
+			LogDBFactory: logStoreFactory{
+				fs: h.cfg.fs, disk: h.cfg.Disk, large: h, wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled,
+				forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom, voterLacks: h.withheld.voterLacks,
+				opened: func(s *logStore) { h.store = s },
+			},
+			LogDB: logStoreConfig(),
+			FS:    snapshotFS{patient(underAnyHostName(h.cfg.fs, h.cfg.Dir), h.cfg.Disk), h.cfg.Dir},
 			Engine: config.EngineConfig{
 				ExecShards: workers, CommitShards: 1, ApplyShards: MaxReplicaGroups,
 				SnapshotShards: snapshotWorkers, CloseShards: closeWorkers,

@@ -71,7 +71,11 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 		cfg.Expert.FS = vfs.Wrap(patient(cfg.Expert.FS, f.disk), noErrors{}) // it accepts no other wrapper
 	}
 	workers := cfg.Expert.Engine.ExecShards
-	s := &logStore{own: workers, disk: f.disk, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
+	s := &logStore{
+		own: workers, disk: f.disk, wrote: f.wrote, timed: f.timed,
+		forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks,
+		replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers),
+	}
 	makeStoresPatient()
 	if s.dir = filepath.Clean(dirs[0]); f.disk != nil {
 		storeDisks.Store(s.dir, f.disk)

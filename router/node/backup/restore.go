@@ -137,7 +137,8 @@ func (bk *Manager) MayRestore(ctx context.Context, spec api.RestoreSpec) error {
 		return err
 	}
 	if _, ok := cat.Group(spec.Name); ok {
-		return &api.Problem{Code: "already_exists", Group: spec.Name, Detail: fmt.Sprintf("there is a group %s, and restoring never changes one: choose another name, or delete it first (lockstep group delete %s)", spec.Name, spec.Name)}
+		return &api.Problem{Code: "already_exists", Group: spec.Name, Detail: fmt.Sprintf("there is a group %s, and restoring never changes one: "+
+			"choose another name, or delete it first (lockstep group delete %s)", spec.Name, spec.Name)}
 	}
 	if cat.Version < catalog.LifecycleVersion {
 		return &api.Problem{Code: "unavailable", Group: spec.Name, Detail: "some nodes run a version that can't restore: wait until all are upgraded"}

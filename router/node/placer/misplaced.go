@@ -106,7 +106,8 @@ func newMisplacedMetrics(pl *Placer) *misplacedMetrics {
 	return &misplacedMetrics{
 		placer:    pl,
 		forbidden: prometheus.NewDesc("lockstep_group_copies_forbidden", "Copies on nodes that the require of the group's policy excludes.", []string{"group"}, nil),
-		crowded:   prometheus.NewDesc("lockstep_group_majority_in_one_zone", "1 if one zone has the majority of the votes, although the nodes allow better.", []string{"group"}, nil),
+		crowded: prometheus.NewDesc("lockstep_group_majority_in_one_zone",
+			"1 if one zone has the majority of the votes, although the nodes allow better.", []string{"group"}, nil),
 	}
 }
 

@@ -117,7 +117,8 @@ func (pl *Placer) tryPut(ctx context.Context, put api.PolicyPut) (api.PolicyResu
 		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so version() needs", engine.FormatTenants)}
 	}
 	if (p.Spread != "" || p.FutureLabels != nil) && pl.Catalog.ClusterFormat() < engine.FormatSafety {
-		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("older nodes would ignore the policy, so spread and future_labels need", engine.FormatSafety)}
+		detail := upgrade.Refusal("older nodes would ignore the policy, so spread and future_labels need", engine.FormatSafety)
+		return result, &api.Problem{Code: "invalid", Detail: detail}
 	}
 	result.Warnings = slices.Concat(result.Warnings, pl.warningsInCluster(cat, p))
 	row, there := cat.Policy(put.Name)

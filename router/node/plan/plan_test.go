@@ -194,10 +194,12 @@ func TestPlacesByPolicy(t *testing.T) {
 		t.Errorf("a new group is on %s (%v), want no majority in the preferred zone", namesOf(chosen), r)
 	}
 	c.Policies = plan.PoliciesOf(`{policy: there, task: copy, require: ["node.name < 'n4'"]}`)
-	if r := c.Drain("n1", true); r == nil || r.Code != plan.TooFewNodes || !strings.Contains(r.Detail, "the policy there refuses n4: require fails: node.name < 'n4'; n5: ") {
+	const reasons = "the policy there refuses n4: require fails: node.name < 'n4'; n5: "
+	if r := c.Drain("n1", true); r == nil || r.Code != plan.TooFewNodes || !strings.Contains(r.Detail, reasons) {
 		t.Errorf("drain: %v, want the policy's refusal", r)
 	}
-	if _, r := c.New(plan.Group{Name: "orders"}, 4); r == nil || !strings.Contains(r.Detail, "3 of the cluster's 5") || !strings.Contains(r.Detail, "--overrule-policy") {
+	if _, r := c.New(plan.Group{Name: "orders"}, 4); r == nil ||
+		!strings.Contains(r.Detail, "3 of the cluster's 5") || !strings.Contains(r.Detail, "--overrule-policy") {
 		t.Errorf("four replicas: %v, want the policy's refusal", r)
 	}
 	c.Overrule = true

@@ -183,7 +183,8 @@ func (p *planner) noTarget(g *Group, c choice) Obstacle {
 	if reasons == nil {
 		return Obstacle{Why: "every node has a copy already", Do: "add a node"}
 	}
-	do := fmt.Sprintf("add a node, or make one fit; lockstep partition move %s --from %s --to NODE takes any zone, and overrules the policies with --overrule-policy", g.Name, c.from)
+	do := fmt.Sprintf("add a node, or make one fit; lockstep partition move %s --from %s --to NODE takes any zone, "+
+		"and overrules the policies with --overrule-policy", g.Name, c.from)
 	if slices.ContainsFunc(c.refusals, func(r target.Refusal) bool { return r.Why == target.FewerZones }) {
 		do += "; moves=balance accepts another zone until this one returns"
 	}
