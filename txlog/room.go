@@ -21,8 +21,9 @@ type Disk interface {
 	BeforeWrite(bytes int64)
 	// AwaitRoom is called after a write has found no space. It reports whether to try that again.
 	AwaitRoom() bool
-	// TakesEntries reports whether a group's log may grow although the disk is full.
-	TakesEntries(shard uint64) bool
+	// TakesEntries reports whether a group's log may grow although the disk is full. stuck means that the
+	// group commits nothing without this host.
+	TakesEntries(shard uint64, stuck bool) bool
 	// LoadsState does the same for loading a state that has arrived.
 	LoadsState(shard uint64) bool
 	// FitsState reports whether so many more bytes may be used for a state that is being sent.
@@ -35,6 +36,8 @@ const (
 	roomPoll = 250 * time.Millisecond
 	// refusalMemory is how long the size of a refused state is remembered. The group may have shrunk after that.
 	refusalMemory = 10 * time.Minute
+	// stuckAfter is how long the other replicas get to commit an entry that this host has dropped.
+	stuckAfter = time.Second
 	// loadStep is how many bytes of a state are loaded between two looks at the disk.
 	loadStep = 256 << 10
 )
@@ -46,8 +49,27 @@ func (t *transport) dropForFullDisk(messages []raftpb.Message) []raftpb.Message 
 	}
 	hasData := func(e raftpb.Entry) bool { return e.Type != raftpb.ConfigChangeEntry && len(e.Cmd) > 0 }
 	return slices.DeleteFunc(messages, func(m raftpb.Message) bool {
-		return m.Type == raftpb.Replicate && slices.ContainsFunc(m.Entries, hasData) && !t.disk.TakesEntries(m.ShardID)
+		return m.Type == raftpb.Replicate && slices.ContainsFunc(m.Entries, hasData) && !t.disk.TakesEntries(m.ShardID, t.isStuck(&m))
 	})
+}
+
+// uncommitted is since when a leader has been sending entries beyond its commit index.
+type uncommitted struct {
+	commit uint64
+	since  time.Time
+}
+
+// isStuck reports whether a message has entries that the group can't commit without this host. While members
+// change, the catalog may not know that, and the change that would remove this host waits behind them.
+func (t *transport) isStuck(m *raftpb.Message) bool {
+	if m.Entries[len(m.Entries)-1].Index <= m.Commit {
+		return false
+	}
+	if seen, ok := t.uncommitted.Load(m.ShardID); ok && seen.(uncommitted).commit == m.Commit {
+		return time.Since(seen.(uncommitted).since) >= stuckAfter
+	}
+	t.uncommitted.Store(m.ShardID, uncommitted{m.Commit, time.Now()})
+	return false
 }
 
 // arrivals keeps account of the states that this host is being sent. The library stores each in a file, and then

@@ -68,8 +68,9 @@ type transport struct {
 	began    time.Time
 	reading  chan raftpb.Message // heartbeats that confirm reads, see sendBeats
 
-	receiving sync.RWMutex // held shared while the library takes a chunk
-	arrivals  arrivals
+	receiving   sync.RWMutex // held shared while the library takes a chunk
+	arrivals    arrivals
+	uncommitted sync.Map // by shard; see isStuck
 
 	mu     sync.Mutex
 	closed bool

@@ -166,3 +166,35 @@ func testAFullAndASilentNode(t *testing.T) {
 	free.Store(total / 2)
 	answers(200)
 }
+
+func TestSlowCopiesLeaveAFullDiskThatTheirMajorityNeeds(t *testing.T) {
+	simulate(t, testLeavingAFullDisk)
+}
+
+func testLeavingAFullDisk(t *testing.T) {
+	const total = 100 << 30
+	var free atomic.Uint64
+	free.Store(total / 2)
+	m := cluster(t, 3, 0, func(c *node.Config) {
+		if c.Name == "n3" {
+			node.Disk(c, func() (uint64, uint64) { return free.Load(), total })
+		}
+	})[0]
+	m.createOnce("alone", `"n3"`)
+	m.createOnce("pair", `"n3", "n1"`)
+	free.Store(12 << 20)
+	for _, group := range []string{"alone", "pair"} {
+		write := func() int {
+			status, _ := m.as("", "POST", "/v1/groups/"+group+"/transactions?timeout=1", `{"procedure": "bill"}`)
+			return status
+		}
+		awaits(t, group+" takes no writes", func() bool { return write() == 507 })
+		m.must("POST", "/v1/groups/"+group+"/partitions?wait=false", `{"node": "n2", "replaces": "n3"}`)
+		awaits(t, group+" takes writes again", func() bool { return write() == 200 })
+		m.untilStatus("n3 has no copy of "+group, func(s *api.ClusterStatus) bool {
+			return slices.ContainsFunc(s.Groups, func(g api.GroupStatus) bool {
+				return g.Name == group && !slices.ContainsFunc(g.Partitions, func(p api.PartitionStatus) bool { return p.Node == "n3" })
+			})
+		})
+	}
+}

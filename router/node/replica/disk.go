@@ -13,8 +13,11 @@ import (
 // refusalShown outlasts the pause between two attempts to send a state.
 const refusalShown = 15 * time.Second
 
-// catalogBytes of a full disk are for the catalog alone.
-const catalogBytes = 32 << 20
+// catalogBytes of a full disk are for the catalog alone. A group that is stuck leaves it only lastCatalogBytes.
+const (
+	catalogBytes     = 32 << 20
+	lastCatalogBytes = 2 << 20
+)
 
 // diskGuard implements txlog.Disk. The catalog may use the disk to its end, because removing a copy needs it.
 type diskGuard struct {
@@ -35,8 +38,8 @@ func (d diskGuard) replicaOf(shard uint64) *Replica {
 
 // TakesEntries also passes a group whose writes have stopped. Its few entries may need this node for their majority.
 // But a replica that is far behind must not take the last bytes.
-func (d diskGuard) TakesEntries(shard uint64) bool {
-	if catalog.IsSystem(shard) {
+func (d diskGuard) TakesEntries(shard uint64, stuck bool) bool {
+	if catalog.IsSystem(shard) || stuck && d.Holds(d.set.Self.Ctx, lastCatalogBytes) {
 		return true
 	}
 	c := d.replicaOf(shard)
