@@ -164,7 +164,10 @@ func oneGroup(w io.Writer, doc json.RawMessage) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	if err := partitionTable(w, partitionsAnswer{g.Partitions}); err != nil || len(g.Recoveries) == 0 {
+	if err := partitionTable(w, partitionsAnswer{g.Partitions}); err != nil {
+		return err
+	}
+	if err := writePins(w, []client.GroupStatus{g.GroupStatus}); err != nil || len(g.Recoveries) == 0 {
 		return err
 	}
 	fmt.Fprintln(w)

@@ -79,3 +79,11 @@ func TestStatusNamesPinnedPrimaries(t *testing.T) {
 		t.Errorf("%q (%v), want %q", &out, err, want)
 	}
 }
+
+func TestAGroupShowsItsPin(t *testing.T) {
+	var out bytes.Buffer
+	err := oneGroup(&out, json.RawMessage(`{"name": "bank", "primary": "n1", "pinned": "n2", "partitions": [{"node": "n1"}]}`))
+	if err != nil || !strings.Contains(out.String(), "Pinned primaries: bank to n2.") {
+		t.Errorf("the pin is missing in %q (%v)", &out, err)
+	}
+}
