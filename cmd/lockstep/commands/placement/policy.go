@@ -110,7 +110,25 @@ func policyDelete(a *cli.App) *cobra.Command {
 		if err != nil {
 			return nil
 		}
+		if !option.AllowLifts && deletionLifts(ctx, cl, args[0], p.Document) {
+			return nil // the node refuses it
+		}
 		return cli.DocumentLost("policy", args[0], p.Document, "lockstep policy apply -")
 	})
 	return c
+}
+
+// deletionLifts reports whether deleting a policy is known to end a require. A dry run disables it, which ends the same.
+func deletionLifts(ctx context.Context, cl *client.Client, name string, document json.RawMessage) bool {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(document, &fields) != nil || fields["require"] == nil {
+		return false
+	}
+	fields["enabled"] = json.RawMessage("false")
+	disabled, err := json.Marshal(fields)
+	if err != nil {
+		return false
+	}
+	checked, err := cl.PutPolicy(ctx, name, disabled, client.PolicyOptions{DryRun: true})
+	return err == nil && checked.Lifts != nil
 }
