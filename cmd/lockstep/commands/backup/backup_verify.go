@@ -154,7 +154,7 @@ func (f *verifyFlags) verifyCluster(ctx context.Context, a *cli.App, name string
 	return cmp.Or(a.ShowValue(f.form, plan, func(w io.Writer) error {
 		err := plan.write(w)
 		if failure == nil {
-			fmt.Fprintln(w, "\nThe backup is "+f.verdict()+".")
+			fmt.Fprintln(w, "\n"+f.conclusion(plan))
 		}
 		return err
 	}), failure)
@@ -185,6 +185,14 @@ func (f *verifyFlags) verifyNewest(ctx context.Context, notes io.Writer, folder,
 		return reached, err
 	}
 	return past.Time(), past.Check(ctx, func(joined io.Reader) error { return f.execute(ctx, joined) })
+}
+
+// conclusion calls only that complete which the point has.
+func (f *verifyFlags) conclusion(plan *clusterPlan) string {
+	if len(plan.leftOut) == 0 {
+		return "The backup is " + f.verdict() + "."
+	}
+	return fmt.Sprintf("This point lacks %s. The rest is %s.", cli.Plain(strings.Join(plan.leftOut, ", ")), f.verdict())
 }
 
 func (f *verifyFlags) verdict() string {

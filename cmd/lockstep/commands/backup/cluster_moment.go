@@ -66,6 +66,7 @@ func (plan *clusterPlan) noteGaps() {
 		if _, has := p.Group(g.Name); has {
 			continue
 		}
+		plan.leftOut = append(plan.leftOut, g.Name)
 		reason := "it was created or deleted between two points"
 		if i := slices.IndexFunc(p.Gaps, func(gap clusterbackup.Gap) bool { return gap.Group == g.Name }); i >= 0 {
 			reason = p.Gaps[i].Reason

@@ -21,6 +21,7 @@ type clusterPlan struct {
 	contents    *clusterbackup.Contents
 	earlier     []clusterbackup.Folder // of this cluster, which end before the point
 	lacks       []string               // the groups that it should have, and doesn't
+	leftOut     []string               // also those whose absence is no fault, such as new ones
 	siblings    []string               // the cluster's other folders that reach beyond the point
 	knownDamage int                    // counts the damaged files that the user was told of
 
