@@ -135,7 +135,9 @@ func (o *operator) recoverGroup(a advice) bool {
 // because that node may have carried out an earlier order.
 func (o *operator) mayHaveRecovered(c api.SurvivingCopy) bool {
 	m := o.machine(c.Node)
-	return c.Status == "unavailable" && m.fate == inService && !m.mayBeShutOut
+	// A copy that isn't ready is unavailable too. But its node has answered, and has told where its log ends.
+	isSilent := c.Status == "unavailable" && c.LastIndex == 0
+	return isSilent && m.fate == inService && !m.mayBeShutOut
 }
 
 func (o *operator) replaceNode(a advice) bool {
