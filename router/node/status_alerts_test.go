@@ -113,7 +113,7 @@ var alertCases = []alertCase{{
 	fires: []string{"LockstepGroupNearlyFull", "LockstepGroupFull"},
 	once: func(c *faultyCluster) {
 		c.n1.must("PUT", "/v1/groups/bank/files/a", "{}")
-		c.n1.must("PUT", "/v1/groups/bank/settings", `{"quota": 1}`)
+		c.n1.must("PUT", "/v1/groups/bank/settings", `{"quota": "1B"}`)
 	},
 }, {
 	name:    "timers fail, fall behind and stay paused",
