@@ -126,7 +126,11 @@ func TestAPurgeEmptiesAFormerFolder(t *testing.T) {
 	if len(ofTenant) > 0 || len(ofOther) == 0 {
 		t.Errorf("the former folder has %v and %v", ofTenant, ofOther)
 	}
-	if f.look(w); f.newest()["tenant"] != 5 || w.losses > 0 {
+	if err := os.RemoveAll(former); err != nil { // a restore doesn't choose between folders that overlap in time
+		t.Fatal(err)
+	}
+	f.look(w)
+	if f.newest()["tenant"] != 5 || w.losses > 0 {
 		t.Errorf("the newest point has %v, after %d losses", f.newest(), w.losses)
 	}
 }
