@@ -34,7 +34,11 @@ func testAPurgeLeavesTheOtherGroupsOfItsTransactionsRestorable(t *testing.T) {
 		defer done()
 		restores++
 		back := fmt.Sprint("/v1/groups/back", restores)
-		m.restore(back+"/restore", orFatal(io.ReadAll(joined))(t))
+		restore := back + "/restore"
+		if !at.IsZero() { // the files lead beyond it
+			restore += "?at=" + at.UTC().Format(time.RFC3339Nano)
+		}
+		m.restore(restore, orFatal(io.ReadAll(joined))(t))
 		m.answers("", "POST", back+"/transactions", depositOne, 200, fmt.Sprintf(`"result":%d`, balance+1)) // no part holds the row
 	}
 
