@@ -12,6 +12,7 @@ import (
 	"time"
 
 	pebblefs "github.com/cockroachdb/pebble/vfs"
+	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/vfs"
 )
 
@@ -126,6 +127,29 @@ func TestLoadingAStateWaitsWhileTheDiskIsFull(t *testing.T) {
 		time.AfterFunc(time.Minute, func() { close(stop) })
 		if err := step(); !errors.Is(err, ErrStopped) {
 			t.Errorf("the replica has stopped, but the step got %v", err)
+		}
+	})
+}
+
+func TestAGroupIsStuckWhileItsCommitIndexStands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var receiver transport
+		for _, step := range []struct {
+			about         string
+			entry, commit uint64
+			stuck         bool
+		}{
+			{"a new entry", 11, 10, false},
+			{"a repeat without the commit index", 11, 0, false},
+			{"a repeat", 11, 10, true},
+			{"the others have committed it", 11, 11, false},
+			{"the next entry", 12, 11, false},
+		} {
+			m := raftpb.Message{ShardID: 3, Commit: step.commit, Entries: []raftpb.Entry{{Index: step.entry}}}
+			if got := receiver.isStuck(&m); got != step.stuck {
+				t.Errorf("%s: stuck is %t", step.about, got)
+			}
+			<-time.After(stuckAfter)
 		}
 	})
 }

@@ -62,7 +62,8 @@ type uncommitted struct {
 // isStuck reports whether a message has entries that the group can't commit without this host. While members
 // change, the catalog may not know that, and the change that would remove this host waits behind them.
 func (t *transport) isStuck(m *raftpb.Message) bool {
-	if m.Entries[len(m.Entries)-1].Index <= m.Commit {
+	lacksCommit := m.Commit == 0 // see notices.go
+	if lacksCommit || m.Entries[len(m.Entries)-1].Index <= m.Commit {
 		return false
 	}
 	if seen, ok := t.uncommitted.Load(m.ShardID); ok && seen.(uncommitted).commit == m.Commit {
