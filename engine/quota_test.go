@@ -170,8 +170,8 @@ func TestAFullGroupPostponesSchedules(t *testing.T) {
 	due := func() int64 { return orFail(l.machine.Agenda(l.millis, 100)).Schedules[0].LastDueMillis }
 	waiting := due()
 	l.must(l.run("", engine.SetQuota(0)))
-	l.wait(1)
-	if rows := len(l.scan("notes")); rows != 2 || due() != (waiting/10_000+1)*10_000 || due() > l.millis-30_000 {
+	l.wait(5000) // the longest pause of a held run
+	if rows := len(l.scan("notes")); rows != 2 || due() != waiting || waiting > l.millis-30_000 {
 		t.Errorf("with room, there are %d rows, and the schedule went from %d to %d at %d", rows, waiting, due(), l.millis)
 	}
 }

@@ -233,6 +233,7 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 	}
 	t.nameCaller(h)
 	t.passClock(h)
+	t.passRestores(h)
 	if err := t.passEra(h); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,10 @@
 package router
 
-import "lockstep/router/callers"
+import (
+	"github.com/valyala/fasthttp"
+
+	"lockstep/router/callers"
+)
 
 // headerRestores says that a write brings back lost data.
 var headerRestores = []byte("Lockstep-Restores")
@@ -9,6 +13,13 @@ var headerRestores = []byte("Lockstep-Restores")
 // The writes of others count as usual, so that they can still restore into a group with room.
 func (rq *Request) restores() bool {
 	return string(rq.HTTP.Request.Header.PeekCanonical(headerRestores)) == "true" && rq.RulesQuotas()
+}
+
+// passRestores is for a request to another node that doesn't copy this one's headers.
+func (rq *Request) passRestores(h *fasthttp.RequestHeader) {
+	if rq.restores() {
+		h.SetBytesK(headerRestores, "true")
+	}
 }
 
 // RulesQuotas reports whether the caller may change a group's quota. That protects the other groups
