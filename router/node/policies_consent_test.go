@@ -43,6 +43,13 @@ func TestChangesAtTheSameMomentDoNotEndARequireTogether(t *testing.T) {
 	}
 }
 
+func TestTheConsentToShareNamesAGroupThatDoesNotExist(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	m.must("PUT", "/v1/policies/p", `{"policy": "p", "task": "copy", "require": ["node.name == 'n1'"]}`)
+	m.refuses("PUT", "/v1/groups/bank/labels", `{"labels": {"lockstep_shares_with": "shpo"}}`, 409, "lifts_require", "there is no group shpo")
+}
+
 func TestNewLabelsOfAGroupHaveLimits(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 1)[0]

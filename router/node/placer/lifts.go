@@ -100,7 +100,7 @@ func (pl *Placer) tryLabels(ctx context.Context, change api.LabelChange) (api.Gr
 	if ban := set.Lifted(set, before, after, catalogNodes(cat), pl.Self.Clock.Now().UTC()); ban != nil {
 		result.Lifts = append(result.Lifts, liftText(g.Name, ban))
 	}
-	result.Lifts = append(result.Lifts, liftsOfSharing(set, before, after)...)
+	result.Lifts = append(result.Lifts, liftsOfSharing(set, cat, before, after)...)
 	if err := checkConsent(result.Lifts, change.Lifts, change.DryRun); err != nil || change.DryRun {
 		return result, err
 	}

@@ -101,14 +101,19 @@ func sharesWith(labels map[string]string, group string) bool {
 }
 
 // liftsOfSharing says to which further groups a change of labels lets restricted data go.
-func liftsOfSharing(set *policy.Set, before, after policy.Group) (lifts []string) {
+func liftsOfSharing(set *policy.Set, cat *catalog.Catalog, before, after policy.Group) (lifts []string) {
 	if !isRestricted(set, after) {
 		return nil
 	}
 	for _, group := range sharers(after.Labels) {
-		if !sharesWith(before.Labels, group) {
-			lifts = append(lifts, fmt.Sprintf("the parts of %s in transactions across groups may then be stored wherever %s is", after.Name, group))
+		if sharesWith(before.Labels, group) {
+			continue
 		}
+		text := fmt.Sprintf("the parts of %s in transactions across groups may then be stored wherever %s is", after.Name, group)
+		if _, exists := cat.Group(group); !exists && group != "*" { // no refusal, because lockstep apply may be about to create it
+			text += fmt.Sprintf(" (there is no group %s: check the name, because any later group with it gets that right)", group)
+		}
+		lifts = append(lifts, text)
 	}
 	return lifts
 }
