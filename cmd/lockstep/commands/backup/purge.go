@@ -25,7 +25,8 @@ leave entirely. The other groups and the cluster can still be restored, but earl
 lack this group.
 
 A full backup has the group's history too, so run lockstep group erase first if deleted
-rows must go. A bucket with versions keeps removed files until its rule ends them.
+rows must go. That also lists the other groups with its data, such as forks, whose backups
+stay. A bucket with versions keeps removed files until its rule ends them.
 
 On a terminal it asks for the group's name; in a script give --yes.`,
 		Args: cobra.ExactArgs(1),
@@ -63,10 +64,12 @@ func purgeText(w io.Writer, doc json.RawMessage) error {
 	if err := t.Write(w); err != nil {
 		return err
 	}
-	left := "nothing"
+	left := "no file"
 	if p.Exists {
 		left = "only a fresh full backup"
 	}
-	_, err := fmt.Fprintf(w, "This cluster's backups have %s of %s.\n", left, cli.Plain(p.Group))
+	_, err := fmt.Fprintf(w, "This cluster's backups have %s of %s.\n"+
+		"Its forks, its original and the groups that shared transactions with it keep their backups, which may have its data.\n"+
+		"lockstep group erase %[2]s lists those groups; erase and purge them too.\n", left, cli.Plain(p.Group))
 	return err
 }
