@@ -68,3 +68,16 @@ func testARefusedDrain(t *testing.T) {
 	n1.staysOn("n1", "n2", "n4")
 	n1.must("POST", "/v1/nodes/n3/drain", `{"partitions": true}`)
 }
+
+func TestSlowARemovalDropsNoCopyForAPolicy(t *testing.T) { simulate(t, testARemovalAgainstAPolicy) }
+
+func testARemovalAgainstAPolicy(t *testing.T) {
+	n1 := cluster(t, 4, 3)[0]
+	n1.must("PUT", "/v1/groups/bank/settings", quickHealing)
+	n1.must("PUT", "/v1/policies/avoid", `{"policy": "avoid", "task": "copy", "require": ["node.name != 'n4'"]}`)
+	n1.must("POST", "/v1/nodes/n3/drain", `{"partitions": false}`)
+	n1.refuses("DELETE", "/v1/nodes/n3", "", 409, "policy_forbids", "lockstep partition move bank --from n3 --to NODE --overrule-policy")
+	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3", "overrule_policy": true}`)
+	n1.must("DELETE", "/v1/nodes/n3", "")
+	n1.staysOn("n1", "n2", "n4")
+}

@@ -27,7 +27,11 @@ func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool)
 			return nil, err
 		}
 		if !force {
-			if moved, dropped := adm.movedAndDropped(cat, row); len(moved) > 0 {
+			moved, dropped, err := adm.movedAndDropped(cat, row)
+			if err != nil {
+				return nil, err
+			}
+			if len(moved) > 0 {
 				return catalog.Call("move_and_remove_node", map[string]any{"id": row.ID.String(), "dropped": dropped}), nil
 			}
 		}
@@ -44,7 +48,7 @@ func hasStayingReplica(cat *catalog.Catalog, node txlog.NodeID) bool {
 
 // movedAndDropped returns the groups whose replicas move before a node is removed, and the groups that lose theirs.
 // Healing couldn't replace a replica after the removal, because nothing would tell that its group had one more.
-func (adm *Admin) movedAndDropped(cat *catalog.Catalog, row catalog.Node) (moved, dropped []string) {
+func (adm *Admin) movedAndDropped(cat *catalog.Catalog, row catalog.Node) (moved, dropped []string, err error) {
 	c := adm.Placer.Cluster(cat)
 	dropped = []string{} // the procedure takes no null
 	for _, g := range cat.Groups {
@@ -54,13 +58,19 @@ func (adm *Admin) movedAndDropped(cat *catalog.Catalog, row catalog.Node) (moved
 		}
 		heals := cat.Version >= catalog.MovesVersion && g.Settings().Moves != settings.MovesManual
 		returnsByItself := p.Kind == catalog.KindWitness || p.Kind == catalog.KindStandby && cat.Passive(row)
-		if heals && !p.Leaving && !returnsByItself && c.CouldPlace(g.Name, uint64(row.ID)) {
+		shouldMove := heals && !p.Leaving && !returnsByItself
+		if shouldMove && c.CouldPlace(g.Name, uint64(row.ID)) {
 			moved = append(moved, g.Name)
-		} else {
-			dropped = append(dropped, g.Name)
+			continue
 		}
+		if shouldMove {
+			if refused := c.CheckShrinking(g.Name, uint64(row.ID)); refused != nil {
+				return nil, nil, refused
+			}
+		}
+		dropped = append(dropped, g.Name)
 	}
-	return moved, dropped
+	return moved, dropped, nil
 }
 
 // ReplaceNode moves all replicas of a node to another one, then removes the node.

@@ -69,13 +69,29 @@ func overruleFirst(group, from, to string) string {
 
 // CouldPlace reports whether Place finds a node once the disks have room and all policies compile.
 func (c *Cluster) CouldPlace(group string, from uint64) bool {
+	_, refused := c.later().Place(group, from)
+	return refused == nil
+}
+
+func (c *Cluster) later() *Cluster {
 	later := *c
 	later.Nodes, later.Uncompiled = slices.Clone(c.Nodes), ""
 	for i := range later.Nodes {
 		later.Nodes[i].Disk, later.Nodes[i].DiskLow = measure.Space{}, false
 	}
+	return &later
+}
+
+// CheckShrinking refuses a removal that costs a group a replica only because its policy excludes the free nodes.
+// The operator sees those nodes, and expects the replica to move.
+func (c *Cluster) CheckShrinking(group string, from uint64) *Refusal {
+	later := c.later()
 	_, refused := later.Place(group, from)
-	return refused == nil
+	later.Overrule = true
+	if _, anyway := later.Place(group, from); refused == nil || anyway != nil {
+		return nil
+	}
+	return refuse(PolicyForbids, "%s; with --force the removal goes on, and its groups keep one copy fewer", refused.Detail)
 }
 
 // question asks for a group's next replica, which replaces the one on the node from (0 for none).
