@@ -252,6 +252,11 @@ func (m *Machine) countItem() error {
 	return err
 }
 
+// QuotaViolation returns the reason of a schema change that has failed for the quota, and not for a row.
+func QuotaViolation() Violation {
+	return Violation{Detail: "the new indexes or columns don't fit into the group's quota; delete some data, or raise quota in the group's settings"}
+}
+
 // countBackfill adds the index entries since a mark, and the growth of converted rows. In a full group it fails the change.
 func (m *Machine) countBackfill(since overlay.Mark, converted int64) error {
 	indexed, err := m.growthSince(since)
@@ -262,9 +267,7 @@ func (m *Machine) countBackfill(since overlay.Mark, converted int64) error {
 	m.quota.building += indexed
 	m.saveQuota()
 	if indexed+converted > 0 && m.isFull() {
-		m.change.addViolation(Violation{
-			Detail: "the new indexes or columns don't fit into the group's quota; delete some data, or raise quota in the group's settings",
-		})
+		m.change.addViolation(QuotaViolation())
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func quotaTroubles(c subject.Cluster) (troubles []api.Trouble) {
 		t := api.Trouble{
 			Severity: api.Warning, Group: g.Name, What: fmt.Sprintf("%s uses %d%% of its quota", g.Name, percent),
 			Affects: "at 100%, it refuses what adds data (409 " + outcome.CodeFull + ")",
-			Do:      fmt.Sprintf("delete data, or run: lockstep group settings %s quota=SIZE", g.Name),
+			Do:      fmt.Sprintf("delete data, shorten a topic's retain, or run: lockstep group settings %s quota=SIZE", g.Name),
 		}
 		if q.UsedBytes >= q.LimitBytes {
 			t.Severity, t.Affects = api.Critical, "it refuses what adds data (409 "+outcome.CodeFull+"), and such delayed calls and schedules wait"

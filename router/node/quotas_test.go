@@ -198,3 +198,14 @@ func testLeavingAFullDisk(t *testing.T) {
 		})
 	}
 }
+
+func TestAnIndexThatExceedsTheQuotaBlamesNoRow(t *testing.T) { simulate(t, testAnIndexInAFullGroup) }
+
+func testAnIndexInAFullGroup(t *testing.T) {
+	m := cluster(t, 1, 0)[0]
+	m.createOnce("shop", `"n1"`)
+	m.must("POST", "/v1/groups/shop/transactions", `{"procedure": "bill"}`)
+	m.fillQuota("shop")
+	indexed := strings.Replace(onceSchema, `"key": ["nr"],`, `"key": ["nr"], "indexes": {"by_n": {"columns": ["n"]}},`, 1)
+	m.refuses("PUT", "/v1/groups/shop/schema", indexed, 409, "group_full", "quota")
+}

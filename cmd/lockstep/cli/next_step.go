@@ -59,7 +59,7 @@ var nextSteps = map[string][]string{
 	"already_committed":      {"To see its outcome: lockstep tx GROUP --outcome ID", "Undo it with a new transaction: lockstep tx --help"},
 	"lease_lost":             {"To get a new receipt: lockstep consumer receive GROUP TOPIC CONSUMER"},
 	"topic_full":             {"To see which consumer is behind: lockstep consumer list GROUP TOPIC"},
-	"group_full":             {"To see the quota: lockstep group settings GROUP"},
+	"group_full":             {"Messages count until their topic's retain ends. To see the quota: lockstep group settings GROUP"},
 	"quota_exceeded":         {"To see the quota: lockstep group settings GROUP"},
 	"upload_conflict":        {"Run the command again. To see other uploads: lockstep file uploads GROUP"},
 	"not_failed":             {"To see its outcome: LIST", seeHelp},

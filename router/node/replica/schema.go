@@ -127,6 +127,9 @@ func (c *Replica) awaitChange(ctx context.Context, doc *rehearsal, id uint64) (a
 
 // changeEnded returns the result of a multi-step change.
 func (c *Replica) changeEnded(ctx context.Context, doc *rehearsal, end *engine.ChangeEnd) (api.SchemaResult, error) {
+	if end.Version == 0 && len(end.First) > 0 && end.First[0] == engine.QuotaViolation() {
+		return api.SchemaResult{}, &api.Problem{Code: outcome.CodeFull, Group: c.Group, Detail: end.First[0].Detail}
+	}
 	if end.Version == 0 {
 		return api.SchemaResult{}, c.brokenRows(end.First, end.Broken, fmt.Sprintf("as far as %d rows have been looked at", end.Rows), &doc.plan)
 	}
