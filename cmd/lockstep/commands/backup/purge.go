@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -43,13 +42,21 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 			doc, err := cl.PurgeBackup(ctx, args[0])
 			var p api.BackupPurge
 			if err == nil && json.Unmarshal(doc, &p) == nil && len(p.Failures) > 0 {
-				return nil, errors.New("the purge is not complete, so repeat it later: " + strings.Join(p.Failures, "; "))
+				return nil, incompletePurge(p)
 			}
 			return doc, err
 		},
 	})
 	c.Flags().Lookup("wait").Hidden = true // it always waits
 	return c
+}
+
+func incompletePurge(p api.BackupPurge) error {
+	done := "the other nodes have no earlier backup of " + p.Group
+	if len(p.Places) > 0 {
+		done = p.Group + " is purged from " + strings.Join(p.Places, ", ")
+	}
+	return fmt.Errorf("%s, but %s; then repeat the purge", done, strings.Join(p.Failures, "; "))
 }
 
 func purgeText(w io.Writer, doc json.RawMessage) error {

@@ -3,6 +3,8 @@ package backup
 import (
 	"strings"
 	"testing"
+
+	"lockstep/router/api"
 )
 
 func TestAPurgeSaysWhatItLeaves(t *testing.T) {
@@ -14,5 +16,12 @@ func TestAPurgeSaysWhatItLeaves(t *testing.T) {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, out.String())
 		}
+	}
+}
+
+func TestAnIncompletePurgeSaysWhatIsDone(t *testing.T) {
+	err := incompletePurge(api.BackupPurge{Group: "bank", Places: []string{"/backups"}, Failures: []string{"n1 is away"}})
+	if want := "bank is purged from /backups, but n1 is away; then repeat the purge"; err.Error() != want {
+		t.Errorf("got %q, want %q", err, want)
 	}
 }

@@ -3,6 +3,7 @@ package shipping
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -84,12 +85,21 @@ func (s *Service) PurgeBackup(ctx context.Context, group string) (api.BackupPurg
 			err = s.Remote.AskNode(ctx, row.ID, remote.Question{Op: opPurgeSingle, Document: group}, &place)
 		}
 		if err != nil {
-			out.Failures = append(out.Failures, fmt.Sprintf("%s may still have backups of the single group: %v", row.Name, err))
+			out.Failures = append(out.Failures, purgeFailure(row.Name, err))
 		} else if place != "" && !slices.Contains(out.Places, place) {
 			out.Places = append(out.Places, place)
 		}
 	}
 	return out, nil
+}
+
+// purgeFailure says what a node has left, and what to do. A node that answers has a problem with its place.
+func purgeFailure(node string, err error) string {
+	remedy := fmt.Sprintf("start it, or run lockstep node remove %s and destroy its backup.dir unless that is shared", node)
+	if _, hasAnswered := errors.AsType[*api.Problem](err); hasAnswered {
+		remedy = "repair its backup.dir"
+	}
+	return fmt.Sprintf("%s can't check its backup.dir for backups of the single group (%v): %s", node, err, remedy)
 }
 
 // awaitPurge also orders it again from a writer that has taken over.
