@@ -95,7 +95,7 @@ func (s *Service) PurgeBackup(ctx context.Context, group string) (api.BackupPurg
 
 // purgeFailure says what a node has left, and what to do. A node that answers has a problem with its place.
 func purgeFailure(node string, err error) string {
-	remedy := fmt.Sprintf("start it, or run lockstep node remove %s and destroy its backup.dir unless that is shared", node)
+	remedy := fmt.Sprintf("start it, or run lockstep node remove %s and delete this group's files from its backup.dir", node)
 	if _, hasAnswered := errors.AsType[*api.Problem](err); hasAnswered {
 		remedy = "repair its backup.dir"
 	}
