@@ -37,10 +37,10 @@ func (a *acrossRequest) checkPassage(ctx context.Context, part int, from, to str
 		return err
 	}
 	if a.Require(callers.Operate, "") != nil { // the reason names policies and nodes
-		why = "a placement policy doesn't allow that"
+		why = "a placement policy doesn't allow that: ask an operator to place both alike"
 	}
-	detail := fmt.Sprintf("the group %[2]s would store the params and result of the part in %[1]s; %[3]s. Use a transaction for each group, "+
-		"or give both the same require. If this data may leave, an admin of the cluster can add %[2]s to the label %[4]s of %[1]s: see lockstep group label --help",
+	detail := fmt.Sprintf("the group %[2]s would store the params and result of the part in %[1]s; %[3]s. Or use a transaction for each group. "+
+		"If this data may leave, an admin of the cluster can add %[2]s to the label %[4]s of %[1]s: see lockstep group label --help",
 		from, to, why, api.SharesWithLabel)
 	return &api.Problem{Code: "policy_forbids", Group: from, Part: new(part), Detail: detail}
 }

@@ -1,5 +1,10 @@
 package api
 
+import (
+	"slices"
+	"strings"
+)
+
 // LabelChange is a request to change a group's labels.
 type LabelChange struct {
 	Group  string             `json:"-"`
@@ -17,6 +22,17 @@ type GroupLabels struct {
 	Lifts   []string          `json:"lifts,omitempty"` // the requires that end
 }
 
-// SharesWithLabel lists the groups that may store a group's parts of transactions across groups, whatever its policy
-// requires. Commas separate the names, and * stands for all groups.
+// SharesWithLabel lists the groups that may store a group's data from transactions across groups and write-backs,
+// whatever its policy requires. Commas separate the names, and * stands for all groups.
 const SharesWithLabel = "lockstep_shares_with"
+
+// Sharers returns the names in a group's SharesWithLabel.
+func Sharers(labels map[string]string) []string {
+	return strings.Fields(strings.ReplaceAll(labels[SharesWithLabel], ",", " "))
+}
+
+// SharesWith reports whether a group's labels let another group store its data.
+func SharesWith(labels map[string]string, group string) bool {
+	allowed := Sharers(labels)
+	return slices.Contains(allowed, group) || slices.Contains(allowed, "*")
+}

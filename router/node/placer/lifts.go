@@ -42,7 +42,7 @@ func (pl *Placer) liftsOfPolicy(cat *catalog.Catalog, name string, next *policy.
 }
 
 func liftText(group string, ban *policy.Ban) string {
-	text := fmt.Sprintf("the data of %s may then go to nodes that the policy %s now excludes with %s", group, ban.Policy, ban.Require)
+	text := fmt.Sprintf("the data of %s, and the parts of other groups that it stores, may then go to nodes that the policy %s now excludes with %s", group, ban.Policy, ban.Require)
 	if ban.Unproven {
 		text += " (the check can't rule that out)"
 	}

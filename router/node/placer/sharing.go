@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -63,7 +62,7 @@ func (pl *Placer) verdictOn(cat *catalog.Catalog, p passage) (string, error) {
 func judgePassage(set *policy.Set, cat *catalog.Catalog, p passage, now time.Time) (why string) {
 	source, hasSource := cat.Group(p.from)
 	target, hasTarget := cat.Group(p.to)
-	if !hasSource || !hasTarget || sharesWith(source.Labels, p.to) {
+	if !hasSource || !hasTarget || api.SharesWith(source.Labels, p.to) {
 		return ""
 	}
 	from := policy.Group{Name: source.Name, Labels: source.Labels}
@@ -71,7 +70,7 @@ func judgePassage(set *policy.Set, cat *catalog.Catalog, p passage, now time.Tim
 		return ""
 	}
 	if ban := set.Lifted(set, from, policy.Group{Name: target.Name, Labels: target.Labels}, catalogNodes(cat), now); ban != nil {
-		return fmt.Sprintf("for %s, %s, but that doesn't bind %s", p.from, ban, p.to)
+		return fmt.Sprintf("for %s, %s, but that doesn't bind %s: give both the same require", p.from, ban, p.to)
 	}
 	for _, r := range cat.DataReplicas(p.to) {
 		row, listed := cat.Node(r.Node)
@@ -80,7 +79,7 @@ func judgePassage(set *policy.Set, cat *catalog.Catalog, p passage, now time.Tim
 			continue
 		}
 		if ban := set.Forbids(from, unmeasured(row, policy.Available).Node, now); ban != nil {
-			return fmt.Sprintf("for %s, %s, but %s has a copy on %s", p.from, ban, p.to, row.Name)
+			return fmt.Sprintf("for %s, %s, but %s has a copy on %s: move that copy", p.from, ban, p.to, row.Name)
 		}
 	}
 	return ""
@@ -90,26 +89,16 @@ func isRestricted(set *policy.Set, g policy.Group) bool {
 	return slices.ContainsFunc(set.Guarding(g), func(p *policy.Policy) bool { return len(p.Require) > 0 })
 }
 
-// sharers returns the groups that a group's labels allow to store its parts.
-func sharers(labels map[string]string) []string {
-	return strings.Fields(strings.ReplaceAll(labels[api.SharesWithLabel], ",", " "))
-}
-
-func sharesWith(labels map[string]string, group string) bool {
-	allowed := sharers(labels)
-	return slices.Contains(allowed, group) || slices.Contains(allowed, "*")
-}
-
 // liftsOfSharing says to which further groups a change of labels lets restricted data go.
 func liftsOfSharing(set *policy.Set, cat *catalog.Catalog, before, after policy.Group) (lifts []string) {
 	if !isRestricted(set, after) {
 		return nil
 	}
-	for _, group := range sharers(after.Labels) {
-		if sharesWith(before.Labels, group) {
+	for _, group := range api.Sharers(after.Labels) {
+		if api.SharesWith(before.Labels, group) {
 			continue
 		}
-		text := fmt.Sprintf("the parts of %s in transactions across groups may then be stored wherever %s is", after.Name, group)
+		text := fmt.Sprintf("transactions across groups and write-backs may then take data of %s to wherever %s is", after.Name, group)
 		if _, exists := cat.Group(group); !exists && group != "*" { // no refusal, because lockstep apply may be about to create it
 			text += fmt.Sprintf(" (there is no group %s: check the name, because any later group with it gets that right)", group)
 		}

@@ -30,8 +30,9 @@ the whole cluster. The label lockstep_access never changes.
 Policies know a group by its labels. A change that ends a require for the group's copies
 needs --lifts=allow. "lockstep status" names the copies that must move afterwards.
 
-The label lockstep_shares_with lists the groups that may store this group's parts of
-transactions across groups, whatever it requires. Separate them by commas, or give *.`,
+The label lockstep_shares_with lists the groups that may store this group's data from
+transactions across groups and write-backs, whatever it requires. Separate them by commas,
+or give *.`,
 		Example: `  lockstep group label orders residency=eu
   lockstep group label orders residency- --lifts=allow`,
 		Args: cobra.MinimumNArgs(2),

@@ -84,6 +84,9 @@ A dry run has the exit code that it predicts.`,
 			return err
 		}
 		defer release()
+		if err := checkPolicies(ctx, cl, o.Source, o.Target); err != nil {
+			return err
+		}
 		if o.DeleteExtra && !o.DryRun && !yes {
 			o.PlannedAt, err = confirmWriteBack(ctx, a, cl, o, extent)
 			if err != nil {
