@@ -157,7 +157,7 @@ func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
 		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "too few copies have disk space, so these groups take no writes (507 disk_full): "+strings.Join(blockedByDisk(n.Name, s), ", "),
 			"make room, or move copies elsewhere; writes resume automatically")
 	case n.DiskLow:
-		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "when it is full the node stops, and the others continue", "make room, or move copies elsewhere")
+		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "on a full disk its copies fall behind, and the others continue", "make room, or move copies elsewhere")
 	case n.DiskFree != nil && *n.DiskFree < float64(*cmp.Or(n.DiskWarning, new(config.DefaultDiskWarning)))/100:
 		add(api.Warning, fmt.Sprintf("the disk of %s has %.0f%% free", n.Name, *n.DiskFree*100), "when it is full, writes stop (507 disk_full)", "make room, or move copies elsewhere")
 	}
