@@ -63,6 +63,7 @@ func testATransactionAcrossGroupsKeepsDataAtHome(t *testing.T) {
 	expect("POST", euTransactions, `{"parts": [{"group": "us", "steps": []}]}`, 200)
 	m.must("PUT", "/v1/groups/beside/labels", `{"labels": {"home": "eu"}}`)
 	expect("POST", euTransactions, withNeighbor, 200)
+	expect("PUT", "/v1/groups/beside/labels", `{"labels": {"home": null}}`, 409, "lifts_require", "beside has parts of eu")
 
 	// The policy binds us too, but its copy has yet to move.
 	m.must("PUT", "/v1/groups/us/labels", `{"labels": {"home": "eu"}}`)

@@ -35,6 +35,7 @@ func (n *Node) listSubjects() subject.List {
 	n.erasures = erasure.New(erasure.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote, Backups: n.backups, Former: n.reconciler,
 	})
+	n.placer.TracesOf = n.erasures.TracesOf
 	return append(n.workload.Subjects(), // tasks, jobs, push, deployments and mirrors
 		n.placementSubject(),
 		n.backupSubject(),

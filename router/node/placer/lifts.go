@@ -42,7 +42,8 @@ func (pl *Placer) liftsOfPolicy(cat *catalog.Catalog, name string, next *policy.
 }
 
 func liftText(group string, ban *policy.Ban) string {
-	text := fmt.Sprintf("the data of %s, and the parts of other groups that it stores, may then go to nodes that the policy %s now excludes with %s", group, ban.Policy, ban.Require)
+	text := fmt.Sprintf("the data of %s, and the parts of other groups that it stores, may then go to nodes that the policy %s now excludes with %s",
+		group, ban.Policy, ban.Require)
 	if ban.Unproven {
 		text += " (the check can't rule that out)"
 	}
@@ -99,6 +100,7 @@ func (pl *Placer) tryLabels(ctx context.Context, change api.LabelChange) (api.Gr
 	before, after := policy.Group{Name: g.Name, Labels: g.Labels}, policy.Group{Name: g.Name, Labels: labels}
 	if ban := set.Lifted(set, before, after, catalogNodes(cat), pl.Self.Clock.Now().UTC()); ban != nil {
 		result.Lifts = append(result.Lifts, liftText(g.Name, ban))
+		result.Lifts = append(result.Lifts, pl.liftsOfPartners(ctx, cat, after)...)
 	}
 	result.Lifts = append(result.Lifts, liftsOfSharing(set, cat, before, after)...)
 	if err := checkConsent(result.Lifts, change.Lifts, change.DryRun); err != nil || change.DryRun {

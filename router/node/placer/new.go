@@ -53,6 +53,8 @@ type Deps struct {
 	Membership Membership
 	// Moves is set once the part above exists. Without it, an explanation knows of no automatic move.
 	Moves Moves
+	// TracesOf is set likewise. It asks a group which others have recently shared a transaction with it.
+	TracesOf func(ctx context.Context, group string) []catalog.Trace
 }
 
 // Moves is implemented by the service that moves copies.

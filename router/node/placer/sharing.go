@@ -106,3 +106,18 @@ func liftsOfSharing(set *policy.Set, cat *catalog.Catalog, before, after policy.
 	}
 	return lifts
 }
+
+// liftsOfPartners names the groups whose parts a group would take along with its new labels. It remembers only recent ones.
+func (pl *Placer) liftsOfPartners(ctx context.Context, cat *catalog.Catalog, after policy.Group) (lifts []string) {
+	set, nodes, now := pl.PolicySet(), catalogNodes(cat), pl.Self.Clock.Now().UTC()
+	for _, trace := range pl.TracesOf(ctx, after.Name) {
+		partner, exists := cat.Group(trace.Name)
+		if trace.Kind != api.RemainsInSharingGroup || !exists || api.SharesWith(partner.Labels, after.Name) {
+			continue
+		}
+		if set.Lifted(set, policy.Group{Name: partner.Name, Labels: partner.Labels}, after, nodes, now) != nil {
+			lifts = append(lifts, fmt.Sprintf("%[1]s has parts of %[2]s, which lockstep group erase %[1]s removes", after.Name, partner.Name))
+		}
+	}
+	return lifts
+}
