@@ -1336,6 +1336,7 @@ paths:
                   changed: {type: boolean}
                   dry_run: {type: boolean}
                   lifts: {type: array, items: {type: string}, description: The requires that end}
+                  misplaced: {type: array, items: {type: string}, description: The copies that the new labels forbid}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/primary:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
@@ -3946,6 +3947,7 @@ components:
         primaries: {type: array, items: {type: string}, description: 'The groups that it leads. `partitions` lists those that it has a copy of'}
         partitions: {type: array, items: {type: string}}
         blocked: {type: array, items: {type: string}, description: 'Why draining makes no progress'}
+        misplaced: {type: array, items: {type: string}, description: 'After a change of labels: the copies that they forbid'}
     NodeChange:
       type: object
       description: 'Changes to a node. Omitted fields stay unchanged.'

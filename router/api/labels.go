@@ -20,6 +20,8 @@ type GroupLabels struct {
 	Changed bool              `json:"changed"`
 	DryRun  bool              `json:"dry_run"`
 	Lifts   []string          `json:"lifts,omitempty"` // the requires that end
+	// Misplaced describes the copies that the new labels forbid.
+	Misplaced []string `json:"misplaced,omitempty"`
 }
 
 // SharesWithLabel lists the groups that may store a group's data from transactions across groups and write-backs,

@@ -90,6 +90,8 @@ type NodeDetail struct {
 	Partitions []string `json:"partitions"`
 	// Blocked explains why draining makes no progress.
 	Blocked []string `json:"blocked,omitempty"`
+	// Misplaced describes the copies that its labels forbid. Only the answer to a change of labels has it.
+	Misplaced []string `json:"misplaced,omitempty"`
 }
 
 // NodeChange changes a node. Nil fields stay unchanged.

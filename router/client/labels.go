@@ -21,6 +21,8 @@ type GroupLabels struct {
 	Changed bool              `json:"changed"`
 	DryRun  bool              `json:"dry_run"`
 	Lifts   []string          `json:"lifts"` // the requires that end
+	// Misplaced describes the copies that the new labels forbid.
+	Misplaced []string `json:"misplaced"`
 
 	Raw json.RawMessage `json:"-"`
 }

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/router/api"
+	"lockstep/router/node"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -48,6 +49,24 @@ func TestTheConsentToShareNamesAGroupThatDoesNotExist(t *testing.T) {
 	m := cluster(t, 1, 1)[0]
 	m.must("PUT", "/v1/policies/p", `{"policy": "p", "task": "copy", "require": ["node.name == 'n1'"]}`)
 	m.refuses("PUT", "/v1/groups/bank/labels", `{"labels": {"lockstep_shares_with": "shpo"}}`, 409, "lifts_require", "there is no group shpo")
+}
+
+func TestLabelsSayWhatTheyMisplaceAndWhatTheyHide(t *testing.T) {
+	t.Parallel()
+	const misplaced = `"misplaced":["n1 has a copy of bank, but the policy eu requires`
+	m := cluster(t, 1, 1, func(cfg *node.Config) { cfg.Labels = map[string]string{"region": "us"} })[0]
+	hides := func() bool {
+		return slices.ContainsFunc(m.status().Troubles, func(t api.Trouble) bool { return strings.HasSuffix(t.Do, "lockstep node set n1 --label region-") })
+	}
+	m.must("PUT", "/v1/policies/eu", `{"policy": "eu", "task": "copy", "groups": "group.labels.home == 'eu'", "require": ["node.labels.region == 'eu'"]}`)
+	wantParts(t, m.must("PUT", "/v1/groups/bank/labels", `{"labels": {"home": "eu"}}`), misplaced)
+	if answer := m.must("PATCH", "/v1/nodes/n1", `{"labels": {"region": "eu"}}`); strings.Contains(answer, "misplaced") || !hides() {
+		t.Errorf("an override that admits the node answers %s, and the status has %v", answer, m.status().Troubles)
+	}
+	wantParts(t, m.must("PATCH", "/v1/nodes/n1", `{"labels": {"region": null}}`), misplaced)
+	if hides() {
+		t.Error("the override has ended, but the status names it")
+	}
 }
 
 func TestNewLabelsOfAGroupHaveLimits(t *testing.T) {

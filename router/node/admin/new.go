@@ -76,6 +76,7 @@ type Monitor interface {
 // Placer is implemented by placer.Placer.
 type Placer interface {
 	Cluster(cat *catalog.Catalog) *plan.Cluster
+	MisplacedOn(cat *catalog.Catalog, node string) []string
 }
 
 // Supervisor is implemented by supervisor.Supervisor.

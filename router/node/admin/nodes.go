@@ -98,5 +98,9 @@ func (adm *Admin) SetNode(ctx context.Context, node string, change api.NodeChang
 		}
 		return catalog.Call("set_node", map[string]any{"id": row.ID.String(), "dedicated": dedicated, "labels": overrides}), nil
 	})
-	return adm.Monitor.NodeDetail(node), err
+	detail := adm.Monitor.NodeDetail(node)
+	if err == nil && len(change.Labels) > 0 {
+		detail.Misplaced = adm.Placer.MisplacedOn(adm.Catalog.Current(), node)
+	}
+	return detail, err
 }

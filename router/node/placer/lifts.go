@@ -103,6 +103,9 @@ func (pl *Placer) tryLabels(ctx context.Context, change api.LabelChange) (api.Gr
 		result.Lifts = append(result.Lifts, pl.liftsOfPartners(ctx, cat, after)...)
 	}
 	result.Lifts = append(result.Lifts, liftsOfSharing(set, cat, before, after)...)
+	relabelled := g
+	relabelled.Labels = labels
+	result.Misplaced = pl.misplacedCopies(cat, relabelled, cat.Nodes)
 	if err := checkConsent(result.Lifts, change.Lifts, change.DryRun); err != nil || change.DryRun {
 		return result, err
 	}

@@ -93,7 +93,7 @@ func (pl *Placer) Troubles(cat *catalog.Catalog) (troubles []api.Trouble) {
 			})
 		}
 	}
-	return append(troubles, pl.NeededEdits()...)
+	return slices.Concat(troubles, pl.hiddenLabels(cat), pl.NeededEdits())
 }
 
 // misplacedMetrics exports the same findings at each scrape.

@@ -1,11 +1,14 @@
 package placer
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"lockstep/policy"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/settings"
 )
 
 // LabelsAtRestart returns the labels that a node gets if it restarts with others in its configuration. A label keeps its
@@ -21,7 +24,7 @@ func (pl *Placer) LabelsAtRestart(cat *catalog.Catalog, row catalog.Node, config
 		if value, stays := configured[name]; stays {
 			next[name] = value
 		}
-		if pl.admits(cat, row, labels, next) {
+		if pl.admits(cat, configuredAs(row, labels), configuredAs(row, next)) {
 			kept = append(kept, name)
 		} else {
 			labels = next
@@ -30,14 +33,15 @@ func (pl *Placer) LabelsAtRestart(cat *catalog.Catalog, row catalog.Node, config
 	return labels, kept
 }
 
-// admits reports whether a change of a node's configured labels lets it store a group that it must not store now.
-func (pl *Placer) admits(cat *catalog.Catalog, row catalog.Node, from, to map[string]string) bool {
-	nodeWith := func(configured map[string]string) policy.Node {
-		row.Labels = maps.Clone(configured)
-		maps.Copy(row.Labels, row.Overrides)
-		return unmeasured(row, policy.Available).Node
-	}
-	before, after := nodeWith(from), nodeWith(to)
+// configuredAs describes a node with other labels in its configuration.
+func configuredAs(row catalog.Node, configured map[string]string) policy.Node {
+	row.Labels = maps.Clone(configured)
+	maps.Copy(row.Labels, row.Overrides)
+	return unmeasured(row, policy.Available).Node
+}
+
+// admits reports whether a change of a node's labels lets it store a group that it must not store before.
+func (pl *Placer) admits(cat *catalog.Catalog, before, after policy.Node) bool {
 	if maps.Equal(before.Labels, after.Labels) {
 		return false
 	}
@@ -46,4 +50,64 @@ func (pl *Placer) admits(cat *catalog.Catalog, row catalog.Node, from, to map[st
 		g := policy.Group{Name: group.Name, Labels: group.Labels}
 		return set.Forbids(g, before, now) != nil && set.Forbids(g, after, now) == nil
 	})
+}
+
+// hiddenLabels names the nodes that may store a group only because an operator's label hides a configured one.
+// The node may have moved since. It is a notice, because the operator may also have corrected the configuration.
+func (pl *Placer) hiddenLabels(cat *catalog.Catalog) (troubles []api.Trouble) {
+	for _, row := range cat.Nodes {
+		for _, name := range slices.Sorted(maps.Keys(row.Overrides)) {
+			configured, isConfigured := row.Configured[name]
+			if !isConfigured {
+				continue
+			}
+			actual := unmeasured(row, policy.Available).Node
+			unhidden := actual
+			unhidden.Labels = maps.Clone(row.Labels)
+			unhidden.Labels[name] = configured
+			if pl.admits(cat, unhidden, actual) {
+				troubles = append(troubles, api.Trouble{
+					Severity: api.Notice, Node: row.Name,
+					What:    fmt.Sprintf("%s is configured with %s=%s, but lockstep node set has overridden that with %[2]s=%[4]s", row.Name, name, configured, row.Labels[name]),
+					Affects: "it may store data that a policy would keep from it",
+					Do:      fmt.Sprintf("correct its configuration and restart it, or end the override: lockstep node set %s --label %s-", row.Name, name),
+				})
+			}
+		}
+	}
+	return troubles
+}
+
+// MisplacedOn says which of a node's copies its labels forbid, and what becomes of them.
+func (pl *Placer) MisplacedOn(cat *catalog.Catalog, node string) (lines []string) {
+	const most = 20
+	row, _ := cat.NodeNamed(node)
+	for _, g := range cat.Groups {
+		lines = append(lines, pl.misplacedCopies(cat, g, []catalog.Node{row})...)
+	}
+	if len(lines) > most {
+		return append(lines[:most], fmt.Sprintf("and %d more, which lockstep status names", len(lines)-most))
+	}
+	return lines
+}
+
+// misplacedCopies does the same for one group's copies on some nodes.
+func (pl *Placer) misplacedCopies(cat *catalog.Catalog, g catalog.Group, nodes []catalog.Node) (lines []string) {
+	set, now := pl.PolicySet(), pl.Self.Clock.Now().UTC()
+	for _, row := range nodes {
+		replica, has := cat.Replica(g.Name, row.ID)
+		if !has || replica.Kind == catalog.KindWitness {
+			continue
+		}
+		ban := set.Forbids(policy.Group{Name: g.Name, Labels: g.Labels}, unmeasured(row, policy.Available).Node, now)
+		if ban == nil {
+			continue
+		}
+		fate := "healing moves it as soon as an allowed node can take it"
+		if g.Settings().Moves == settings.MovesManual || cat.IsOverruled(replica) {
+			fate = "it stays until you run lockstep partition move"
+		}
+		lines = append(lines, fmt.Sprintf("%s has a copy of %s, but %s; %s", row.Name, g.Name, ban, fate))
+	}
+	return lines
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 
@@ -28,7 +29,7 @@ func groupLabel(a *cli.App) *cobra.Command {
 the whole cluster. The label lockstep_access never changes.
 
 Policies know a group by its labels. A change that ends a require for the group's copies
-needs --lifts=allow. "lockstep status" names the copies that must move afterwards.
+needs --lifts=allow. The answer names the copies that must move afterwards.
 
 The label lockstep_shares_with lists the groups that may store this group's data from
 transactions across groups and write-backs, whatever it requires. Separate them by commas,
@@ -56,7 +57,7 @@ or give *.`,
 			}
 			return done.Raw, nil
 		},
-		Table: func(w io.Writer, _ json.RawMessage) error {
+		Table: func(w io.Writer, doc json.RawMessage) error {
 			verb, labels := "has", "no labels"
 			if done.DryRun {
 				verb = "would have"
@@ -68,9 +69,21 @@ or give *.`,
 			for _, lift := range done.Lifts {
 				fmt.Fprintln(w, "  lifts:", cli.Plain(lift))
 			}
-			return err
+			return errors.Join(err, showMisplaced(w, doc))
 		},
 	})
+}
+
+// showMisplaced prints the copies that a change of labels leaves on forbidden nodes.
+func showMisplaced(w io.Writer, doc json.RawMessage) error {
+	var answer struct {
+		Misplaced []string `json:"misplaced"`
+	}
+	err := cli.DecodeAnswer(doc, &answer)
+	for _, line := range answer.Misplaced {
+		fmt.Fprintln(w, "  misplaced:", cli.Plain(line))
+	}
+	return err
 }
 
 // checkSeriesStays refuses to change the labels that make a group part of a series, because they say which group has a key.

@@ -257,7 +257,9 @@ NAME- removes one.`,
 			}
 			return cl.SetNode(ctx, args[0], change)
 		},
-		Table: oneNode,
+		Table: func(w io.Writer, doc json.RawMessage) error {
+			return errors.Join(oneNode(w, doc), showMisplaced(w, doc))
+		},
 	})
 	c.Flags().StringVar(&dedicated, "dedicated", "", "the only `GROUP` that may have a copy on it")
 	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`, or NAME-; repeat for more")
