@@ -68,7 +68,8 @@ func (pl *Placer) hiddenLabels(cat *catalog.Catalog) (troubles []api.Trouble) {
 			if pl.admits(cat, unhidden, actual) {
 				troubles = append(troubles, api.Trouble{
 					Severity: api.Notice, Node: row.Name,
-					What:    fmt.Sprintf("%s is configured with %s=%s, but lockstep node set has overridden that with %[2]s=%[4]s", row.Name, name, configured, row.Labels[name]),
+					What: fmt.Sprintf("%s is configured with %s=%s, but lockstep node set has overridden that with %[2]s=%[4]s",
+						row.Name, name, configured, row.Labels[name]),
 					Affects: "it may store data that a policy would keep from it",
 					Do:      fmt.Sprintf("correct its configuration and restart it, or end the override: lockstep node set %s --label %s-", row.Name, name),
 				})
