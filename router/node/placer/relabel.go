@@ -104,9 +104,12 @@ func (pl *Placer) misplacedCopies(cat *catalog.Catalog, g catalog.Group, nodes [
 		if ban == nil {
 			continue
 		}
-		fate := "healing moves it as soon as an allowed node can take it"
-		if g.Settings().Moves == settings.MovesManual || cat.IsOverruled(replica) {
+		fate := "it moves as soon as an allowed node can take it"
+		switch own := g.Settings(); {
+		case own.Moves == settings.MovesManual || cat.IsOverruled(replica):
 			fate = "it stays until you run lockstep partition move"
+		case own.Moves == settings.MovesHeal:
+			fate = fmt.Sprintf("healing moves it after heal_after (%v), if an allowed node can take it", own.HealAfter)
 		}
 		lines = append(lines, fmt.Sprintf("%s has a copy of %s, but %s; %s", row.Name, g.Name, ban, fate))
 	}
