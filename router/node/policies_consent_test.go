@@ -69,6 +69,19 @@ func TestLabelsSayWhatTheyMisplaceAndWhatTheyHide(t *testing.T) {
 	}
 }
 
+func TestAMistypedLabelEscapesNoRequire(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	m.must("PUT", "/v1/policies/eu", `{"policy": "eu", "task": "copy", "groups": "group.labels.residency == 'eu'", "require": ["node.name == 'n1'"]}`)
+	for _, labels := range []string{`{"residency": "EU"}`, `{"residancy": "eu"}`, `{"Residency": "eu "}`} {
+		m.refuses("POST", "/v1/groups", `{"name": "shop", "copies": 1, "labels": `+labels+`}`, 409, "policy_forbids", "looks like residency=eu")
+		m.refuses("PUT", "/v1/groups/bank/labels", `{"labels": `+labels+`}`, 409, "lifts_require", "looks like residency=eu")
+	}
+	m.must("PUT", "/v1/groups/bank/labels", `{"labels": {"residency": "us", "team": "EU"}}`)
+	m.must("PUT", "/v1/groups/bank/labels?lifts=allow", `{"labels": {"residency": "EU"}}`)
+	m.must("PUT", "/v1/groups/bank/labels", `{"labels": {"tier": "gold"}}`)
+}
+
 func TestNewLabelsOfAGroupHaveLimits(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 1)[0]

@@ -43,6 +43,9 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 	if err := policy.CheckLabels(spec.Labels, nil); err != nil { // not in CheckSpec, because a restore keeps the labels that were stored
 		return api.GroupStatus{}, false, api.Invalid("/labels", err.Error())
 	}
+	if miss := adm.Placer.NearMiss(cat, policy.Group{Name: spec.Name, Labels: spec.Labels}, nil); miss != "" && !spec.OverrulePolicy {
+		return api.GroupStatus{}, false, &api.Problem{Code: "policy_forbids", Group: spec.Name, Detail: miss + ": correct the label, or give --overrule-policy"}
+	}
 	adm.Monitor.AskSilent(cat)
 	created := spec
 	created.Settings = SettingsOfNewGroup(cat, spec)

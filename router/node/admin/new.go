@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"lockstep/engine/outcome"
+	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
@@ -77,6 +78,7 @@ type Monitor interface {
 type Placer interface {
 	Cluster(cat *catalog.Catalog) *plan.Cluster
 	MisplacedOn(cat *catalog.Catalog, node string) []string
+	NearMiss(cat *catalog.Catalog, g policy.Group, stored map[string]string) string
 }
 
 // Supervisor is implemented by supervisor.Supervisor.

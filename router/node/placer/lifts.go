@@ -103,6 +103,9 @@ func (pl *Placer) tryLabels(ctx context.Context, change api.LabelChange) (api.Gr
 		result.Lifts = append(result.Lifts, pl.liftsOfPartners(ctx, cat, after)...)
 	}
 	result.Lifts = append(result.Lifts, liftsOfSharing(set, cat, before, after)...)
+	if miss := pl.NearMiss(cat, after, g.Labels); miss != "" {
+		result.Lifts = append(result.Lifts, miss)
+	}
 	relabelled := g
 	relabelled.Labels = labels
 	result.Misplaced = pl.misplacedCopies(cat, relabelled, cat.Nodes)
@@ -116,6 +119,11 @@ func (pl *Placer) tryLabels(ctx context.Context, change api.LabelChange) (api.Gr
 	_, err = pl.Catalog.Execute(ctx, cat, tx)
 	pl.Catalog.Refresh()
 	return result, err
+}
+
+// NearMiss describes a new label that seems mistyped, so that the group escapes a require. It returns "" if there is none.
+func (pl *Placer) NearMiss(cat *catalog.Catalog, g policy.Group, stored map[string]string) string {
+	return pl.PolicySet().NearMiss(g, stored, catalogNodes(cat), pl.Self.Clock.Now().UTC())
 }
 
 // changedLabels applies a change, in which nil removes a label.
