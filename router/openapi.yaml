@@ -3534,7 +3534,7 @@ components:
         group: {type: string}
         exists: {type: boolean, description: 'The group lives, and keeps a fresh full backup'}
         places: {type: array, items: {type: string}, description: 'The folders from which files were removed'}
-        failures: {type: array, items: {type: string}, description: 'The nodes that may still have backups of the single group. Repeat the request then'}
+        failures: {type: array, items: {type: string}, description: 'Where files of the group may be left, and what to do'}
     FullBackup:
       type: object
       description: 'The progress of a fresh full backup.'

@@ -7,6 +7,6 @@ type BackupPurge struct {
 	Exists bool `json:"exists"`
 	// Places has the folders from which files were removed.
 	Places []string `json:"places"`
-	// Failures names the nodes that may still have backups of the single group.
+	// Failures says where files of the group may be left, and what to do.
 	Failures []string `json:"failures,omitempty"`
 }

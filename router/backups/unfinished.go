@@ -12,7 +12,7 @@ import (
 	"lockstep/txlog/system"
 )
 
-// Unfinished is a backup's file that no restore finds: it is staged for a bucket, or is only partly written.
+// Unfinished is a backup's file that no restore finds: it is staged for a bucket, only partly written, or a renamed copy.
 // A partly written pack has no Group, because it may have the logs of any.
 type Unfinished struct {
 	Backup
@@ -59,6 +59,9 @@ func unfinishedIn(dir string, withComplete bool) (all []Unfinished, err error) {
 		isComplete := isOurs(name) // a group's name may contain the suffix
 		if end := strings.LastIndex(name, partialSuffix); !isComplete && end >= 0 {
 			name = name[:end]
+		}
+		if end := strings.LastIndex(name, suffix); !isComplete && !withComplete && end >= 0 { // also an editor's or rsync's copy
+			name = strings.TrimPrefix(name[:end+len(suffix)], ".")
 		}
 		b, isRecording := read(name)
 		if isComplete && !withComplete || !isRecording && !IsPack(name) {

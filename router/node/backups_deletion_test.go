@@ -62,12 +62,21 @@ func testADeletedGroupsLastWritesReachTheBackup(t *testing.T) {
 	}
 	all[0].must("POST", "/v1/groups/back/transactions", openNumbered(last+5)) // the barrier is not restored
 
+	saved := orFatal(filepath.Glob(filepath.Join(folder, "bank-*.lockstep")))(t)[0]
 	all[1].refuses("DELETE", "/v1/cluster/backup/bank", "", 409, "drops_data", "drops=allow")
 	all[1].answers("", "DELETE", "/v1/cluster/backup/bank?drops=allow", "", 200, folder)
 	if left, _ := filepath.Glob(filepath.Join(folder, "bank-*")); len(left) > 0 {
 		t.Errorf("the purge has left %v", left)
 	}
 	all[1].answers("", "GET", "/v1/audit", "", 200, "delete backup_of_group")
+
+	copies := []string{saved + ".bak", filepath.Join(folder, "."+filepath.Base(saved)+".Xy12ab")}
+	for _, path := range copies {
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	all[1].answers("", "DELETE", "/v1/cluster/backup/bank?drops=allow", "", 200, append(copies, `"failures"`)...)
 }
 
 func TestADeletionWithoutItsBackupNeedsConsent(t *testing.T) {

@@ -24,6 +24,10 @@ func (w *Writer) Purge(ctx context.Context, group string) (folders []string, err
 		return nil, err
 	}
 	defer w.endRepacking()
+	lossesBefore := w.countLosses()
+	if _, err := w.lookAtAll(ctx); err != nil {
+		return nil, err
+	}
 	fresh, err := w.beginAnew(ctx, group)
 	if err != nil {
 		return nil, err
@@ -48,7 +52,21 @@ func (w *Writer) Purge(ctx context.Context, group string) (folders []string, err
 			folders = append(folders, f.Place)
 		}
 	}
+	losses := w.countLosses()
+	if err == nil && (losses > lossesBefore || losses > 0 && len(folders) == 0) {
+		err = ErrMayBeElsewhere
+	}
 	return folders, err
+}
+
+// ErrMayBeElsewhere means that a purge has removed all that it found, in a place that may not be the usual one.
+var ErrMayBeElsewhere = errors.New("files of the cluster's backup have vanished from backup.dir, and the group's may come back with them: " +
+	"if that is a share, check that it is mounted")
+
+func (w *Writer) countLosses() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.losses
 }
 
 // follows reports whether a log has a chain, or its files stand in for one.

@@ -135,6 +135,23 @@ func TestAPurgeEmptiesAFormerFolder(t *testing.T) {
 	}
 }
 
+func TestAPurgeDoubtsAPlaceThatIsNotMounted(t *testing.T) {
+	f, w, _ := sharingPacks(t)
+	delete(f.logs, "tenant")
+	f.settle(w)
+	if err := os.Rename(w.Place(), filepath.Join(t.TempDir(), "away")); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the backup has begun anew by the second
+		f.during(w, func() error {
+			if _, err := w.Purge(t.Context(), "tenant"); !errors.Is(err, ErrMayBeElsewhere) {
+				t.Errorf("the purge ends with %v", err)
+			}
+			return nil
+		})
+	}
+}
+
 func (f *fake) expire(w *Writer) {
 	f.t.Helper()
 	set, err := w.lookAtAll(f.t.Context())

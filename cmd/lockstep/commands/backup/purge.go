@@ -52,7 +52,7 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 }
 
 func incompletePurge(p api.BackupPurge) error {
-	done := "the other nodes have no earlier backup of " + p.Group
+	done := "no backup of " + p.Group + " was found"
 	if len(p.Places) > 0 {
 		done = p.Group + " is purged from " + strings.Join(p.Places, ", ")
 	}
@@ -75,7 +75,7 @@ func purgeText(w io.Writer, doc json.RawMessage) error {
 	if p.Exists {
 		left = "only a fresh full backup"
 	}
-	_, err := fmt.Fprintf(w, "This cluster's backups have %s of %s.\n"+
+	_, err := fmt.Fprintf(w, "The nodes now find %s of %s in their backup.dir.\n"+
 		"Its forks, its original and the groups that shared transactions with it keep their backups, which may have its data.\n"+
 		"lockstep group erase %[2]s lists those groups; erase and purge them too.\n", left, cli.Plain(p.Group))
 	return err

@@ -165,7 +165,7 @@ func (s *Service) unfinishedBackups(q question, partial []backups.Unfinished) (a
 		isOfRelative := f.Group != q.Group && slices.Contains(q.names(), f.Group)
 		isLeftPack := f.Group == "" && !isAfter(f.Backup, q.Erasure) && time.Since(f.Time) > clockMargin
 		if isOwn || isOfRelative || isLeftPack {
-			const advice = "it is unsent or partly written, and no restore uses it: if it stays, remove the file, or abort its upload in the bucket"
+			const advice = "it is unsent, partly written or a renamed copy, and no restore uses it: if it stays, remove the file, or abort its upload in the bucket"
 			all = append(all, api.Remainder{Kind: api.RemainsInUnfinishedBackup, Name: f.Path, Do: advice})
 		}
 	}

@@ -28,6 +28,8 @@ const (
 	purgePoll = 3 * time.Second
 	// expiryEvery is the longest time between two looks for the expired backups of single groups.
 	expiryEvery = time.Hour
+	// maxLeftFiles limits the files that one node names. A repeated purge names the next.
+	maxLeftFiles = 20
 )
 
 // purges has the purges that this node's writer has begun, by group. One outlasts the request that has ordered it.
@@ -46,6 +48,15 @@ type purgeProgress struct {
 	Done    bool     `json:"done"`
 	Folders []string `json:"folders"`
 	Error   string   `json:"error"`
+	// Doubt says why files may be left, although it is done.
+	Doubt string `json:"doubt,omitempty"`
+}
+
+// singlePurge is one node's part in a purge.
+type singlePurge struct {
+	Place string `json:"place"` // empty if it had no backup of the single group
+	// Left has the partly written files and renamed copies. Somebody may be using them, so they are only named.
+	Left []string `json:"left"`
 }
 
 // PurgeBackup implements clusterroutes.Logs.
@@ -70,24 +81,36 @@ func (s *Service) PurgeBackup(ctx context.Context, group string) (api.BackupPurg
 	case !ships && out.Exists:
 		return out, refuse("the group would be left without a backup, because no node backs up the cluster: set backup.dir and backup.cluster")
 	case ships:
-		folders, err := s.awaitPurge(ctx, group)
+		p, err := s.awaitPurge(ctx, group)
 		if err != nil {
 			return out, err
 		}
-		out.Places = append(out.Places, folders...)
+		out.Places = append(out.Places, p.Folders...)
+		if p.Doubt != "" {
+			out.Failures = append(out.Failures, p.Doubt)
+		}
 	}
+	named := map[string]bool{}
 	for _, row := range cat.Nodes { // each may have its own folder
-		var place string
+		var p singlePurge
 		var err error
 		if row.ID == s.Self.ID {
-			place, err = s.purgeSingle(ctx, group)
+			p, err = s.purgeSingle(ctx, group)
 		} else {
-			err = s.Remote.AskNode(ctx, row.ID, remote.Question{Op: opPurgeSingle, Document: group}, &place)
+			err = s.Remote.AskNode(ctx, row.ID, remote.Question{Op: opPurgeSingle, Document: group}, &p)
 		}
 		if err != nil {
 			out.Failures = append(out.Failures, purgeFailure(row.Name, err))
-		} else if place != "" && !slices.Contains(out.Places, place) {
-			out.Places = append(out.Places, place)
+			continue
+		}
+		if p.Place != "" && !slices.Contains(out.Places, p.Place) {
+			out.Places = append(out.Places, p.Place)
+		}
+		for _, path := range p.Left {
+			if !named[path] {
+				out.Failures = append(out.Failures, fmt.Sprintf("%s has %s, a partly written backup or a renamed copy: remove it", row.Name, path))
+			}
+			named[path] = true
 		}
 	}
 	return out, nil
@@ -103,23 +126,23 @@ func purgeFailure(node string, err error) string {
 }
 
 // awaitPurge also orders it again from a writer that has taken over.
-func (s *Service) awaitPurge(ctx context.Context, group string) (folders []string, err error) {
+func (s *Service) awaitPurge(ctx context.Context, group string) (purgeProgress, error) {
 	detail := "the purge is not complete yet: repeat it to wait for its end"
 	why := "lockstep status says if the backup fails"
 	for ctx.Err() == nil {
 		var p purgeProgress
-		err = s.askWriter(ctx, remote.Question{Op: opPurge, Document: group}, &p)
+		err := s.askWriter(ctx, remote.Question{Op: opPurge, Document: group}, &p)
 		switch {
 		case p.Error != "":
-			return nil, &api.Problem{Code: "invalid", Group: group, Detail: "the purge is not complete: " + p.Error}
+			return p, &api.Problem{Code: "invalid", Group: group, Detail: "the purge is not complete: " + p.Error}
 		case p.Done:
-			return p.Folders, nil
+			return p, nil
 		case err != nil && ctx.Err() == nil:
 			why = "the last error was: " + err.Error()
 			process.Sleep(ctx, writerPoll)
 		}
 	}
-	return nil, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; " + why}
+	return purgeProgress{}, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; " + why}
 }
 
 func (s *Service) answerPurge(ctx context.Context, q remote.Question) (any, error) {
@@ -163,6 +186,8 @@ func (s *Service) beginPurge(w *clusterbackup.Writer, group string) *purge {
 		case err == nil:
 			p.result = purgeProgress{Done: true, Folders: folders}
 			s.Self.Log.Info("a group's past was purged from the backup", "group", group, "folders", folders)
+		case errors.Is(err, clusterbackup.ErrMayBeElsewhere):
+			p.result = purgeProgress{Done: true, Folders: folders, Doubt: err.Error()}
 		case s.writer.Load() == w: // otherwise the next writer gets the order
 			p.result.Error = err.Error()
 		}
@@ -170,13 +195,27 @@ func (s *Service) beginPurge(w *clusterbackup.Writer, group string) *purge {
 	return p
 }
 
-// purgeSingle removes what a group's own task backup has written. It returns the place if there was anything.
-func (s *Service) purgeSingle(ctx context.Context, group string) (place string, err error) {
+// purgeSingle removes what a group's own task backup has written, and looks for files that no purge removes.
+func (s *Service) purgeSingle(ctx context.Context, group string) (p singlePurge, err error) {
 	removed, err := s.removeSingle(ctx, group, func(backups.Backup) bool { return true })
-	if removed {
-		place = s.place.Place()
+	if err != nil || s.place == nil {
+		return p, asProblem(err)
 	}
-	return place, asProblem(err)
+	if removed {
+		p.Place = s.place.Place()
+	}
+	partial, err := s.place.Partial(ctx)
+	if backups.IsRefused(err) { // the right to list uploads is optional, and an erasure says if it is missing
+		return p, nil
+	}
+	for _, f := range partial {
+		_, isLiving := s.Catalog.Current().Continuing(f.Shard)
+		isUnderWay := isLiving && s.Self.Clock.Now().Sub(f.Time) < time.Minute
+		if f.Group == group && f.Cluster == s.clusterDigits() && !isUnderWay && len(p.Left) < maxLeftFiles {
+			p.Left = append(p.Left, f.Path)
+		}
+	}
+	return p, asProblem(err)
 }
 
 // expireSingle removes such backups of deleted groups when their time is over, and then waits.
