@@ -134,3 +134,5 @@ func TestAChangeNamesTheCatalogOfItsPlan(t *testing.T) {
 		t.Errorf("a change has another basis than its plan: %v", err)
 	}
 }
+
+func (*plannedOnce) NearMiss(*catalog.Catalog, policy.Group, map[string]string) string { return "" }
