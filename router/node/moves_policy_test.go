@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
 )
 
 func TestSlowAnOverruledCopyStaysUntilItsPolicyChanges(t *testing.T) {
@@ -80,4 +81,45 @@ func testARemovalAgainstAPolicy(t *testing.T) {
 	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n4", "replaces": "n3", "overrule_policy": true}`)
 	n1.must("DELETE", "/v1/nodes/n3", "")
 	n1.staysOn("n1", "n2", "n4")
+}
+
+func TestSlowAPendingCopyOnAForbiddenNodeGetsNoData(t *testing.T) {
+	simulate(t, testAPendingForbiddenCopy)
+}
+
+// The policy comes after the nodes of a fork were chosen, and before n4 has opened its copy.
+func testAPendingForbiddenCopy(t *testing.T) {
+	staged, goOn := make(chan struct{}), make(chan struct{})
+	nodes := cluster(t, 4, 3, func(cfg *node.Config) {
+		node.Halt(cfg, func(step string) bool {
+			if step == "restore fork" {
+				close(staged)
+				<-goOn
+			}
+			return false
+		})
+	})
+	n1, n4 := nodes[0], nodes[3]
+	forked := make(chan string, 1)
+	go func() {
+		_, _, text := n1.ask("POST", "/v1/groups/fork/restore?from=bank&history=true&nodes=n1,n4", "", nil)
+		forked <- text
+	}()
+	select {
+	case <-staged:
+	case text := <-forked:
+		t.Fatalf("the fork has ended early: %s", text)
+	}
+	_, _, stored := n1.ask("PUT", "/v1/policies/avoid", "application/json", []byte(`{"policy": "avoid", "task": "copy", "require": ["node.name != 'n4'"]}`))
+	close(goOn)
+	wantParts(t, <-forked, `"recording":"bank"`)
+	n1.staysOn("n1", "n2", "n3")
+	if got := n4.onDisk(); len(got) > 0 {
+		t.Fatalf("n4 has %v, although the policy was stored: %s", got, stored)
+	}
+	wantParts(t, n1.must("GET", "/v1/status", ""), "n4 is to get a copy of fork, but the policy avoid requires")
+	n1.must("POST", "/v1/groups/fork/partitions", `{"node": "n4", "overrule_policy": true}`)
+	if len(n4.onDisk()) == 0 {
+		t.Error("the overruled copy has not joined")
+	}
 }

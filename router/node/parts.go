@@ -133,7 +133,7 @@ func (n *Node) wire() (err error) {
 	n.reconciler, err = reconcile.New(reconcile.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
 		Leadership: n.leadership, Membership: n.membership, Verifier: n.verifier, Admin: n.admin, Joiner: n.joiner,
-		Backup: n.backups, Hooks: hooks{n}, Peers: n.monitor, Guard: n.guard,
+		Backup: n.backups, Placer: n.placer, Hooks: hooks{n}, Peers: n.monitor, Guard: n.guard,
 	})
 	if err != nil {
 		return err

@@ -61,6 +61,22 @@ func isOnItsWayOut(p catalog.Replica, all []catalog.Replica) bool {
 	return p.Leaving || slices.ContainsFunc(all, func(other catalog.Replica) bool { return other.Replaces == p.Node })
 }
 
+// lacksItsCopy reports whether a node answers, and hasn't opened a replica that joins.
+func (pl *Placer) lacksItsCopy(p catalog.Replica) bool {
+	r, answers := pl.Monitor.CachedReport(p.Node)
+	_, isOpen := r.Groups[p.Group]
+	return answers && !isOpen && p.ID != p.FirstID
+}
+
+func heldBack(group string, m policy.Misplaced) api.Trouble {
+	return api.Trouble{
+		Severity: api.Warning, Node: m.Node, Group: group,
+		What:    fmt.Sprintf("%s is to get a copy of %s, but %s", m.Node, group, m.Ban),
+		Affects: "the copy doesn't join",
+		Do:      fmt.Sprintf("lockstep partition remove %s %s cancels it; lockstep partition add %[1]s %[2]s --overrule-policy lets it join", group, m.Node),
+	}
+}
+
 // Troubles names the copies that should move, and the policies that need an edit.
 func (pl *Placer) Troubles(cat *catalog.Catalog) (troubles []api.Trouble) {
 	const heals = "; with moves=heal this happens by itself, and lockstep partition moves says what it waits for"
@@ -74,6 +90,9 @@ func (pl *Placer) Troubles(cat *catalog.Catalog) (troubles []api.Trouble) {
 				do = "wait, because the copy is on its way out; lockstep partition list " + group + " shows that"
 			case cat.IsOverruled(p):
 				do += "; it stays until then, because an operator has overruled the policy"
+			case pl.lacksItsCopy(p):
+				troubles = append(troubles, heldBack(group, m))
+				continue
 			default:
 				do += heals
 			}

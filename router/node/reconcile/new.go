@@ -73,6 +73,7 @@ type Deps struct {
 	Admin      Admin
 	Joiner     Joiner
 	Backup     Backup
+	Placer     Placer
 	Hooks      Hooks
 	Peers      former.Peers
 	Guard      interface {
@@ -167,4 +168,9 @@ type Joiner interface {
 // Backup is implemented by backup.Manager.
 type Backup interface {
 	SweepRestores(ctx context.Context) error
+}
+
+// Placer is implemented by placer.Placer.
+type Placer interface {
+	MayStore(cat *catalog.Catalog, group string, labels map[string]string, node txlog.NodeID) error
 }

@@ -32,6 +32,9 @@ func (rc *Reconciler) Unready() []api.Unready {
 		if p.Node != rc.Self.ID || rc.Replicas.Get(p.Group) != nil || p.Away || p.Kind == catalog.KindWitness && rc.Replicas.WitnessRuns(p) {
 			continue
 		}
+		if rc.holdsBack(cat, p) {
+			continue // the node's other groups need it
+		}
 		if g, _ := cat.Group(p.Group); rc.isFormer(g.Shard) {
 			out = append(out, api.Unready{Code: "starting", Group: p.Group, Detail: "the group was rebuilt; the copy opens when this node's catalog has caught up"})
 		} else if e := rc.Replicas.Rebuilding(p.Group); e != nil {

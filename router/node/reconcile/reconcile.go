@@ -207,6 +207,9 @@ func (rc *Reconciler) startMissing(ctx context.Context) (failed error) {
 		if !mine || rc.awaitsRebuild(cat, g) {
 			continue // rebuildGroups comes first
 		}
+		if p, _ := cat.Replica(g.Name, rc.Self.ID); rc.holdsBack(cat, p) {
+			continue
+		}
 		if rc.Replicas.MustNotOpen(g.Name, cfg.Shard, cfg.Replica) || rc.waitsForWipe(cfg.Shard) || rc.awaitsHandover(datadir.ReplicaID{Shard: cfg.Shard, Replica: cfg.Replica}) {
 			continue
 		}
