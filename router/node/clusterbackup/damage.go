@@ -53,7 +53,17 @@ func (s *Set) blame(ctx context.Context, f file, err error) error {
 	if !s.isKnownAsDamaged(f) {
 		s.damaged = append(s.damaged, damagedFile{f, err})
 	}
-	return s.advise(err, f.Time)
+	return s.adviseAbout(f, err)
+}
+
+// adviseAbout proposes an earlier point only if that can have the file's group.
+func (s *Set) adviseAbout(f file, err error) error {
+	isEarlier := func(state file) bool { return state.Time.Before(f.Time) || state.Shard == f.Shard && state.to < f.to }
+	states := slices.DeleteFunc(s.states(func(of log) bool { return of.group == f.Group }), s.isKnownAsDamaged)
+	if f.Log || slices.ContainsFunc(states, isEarlier) {
+		return s.advise(err, f.Time)
+	}
+	return fmt.Errorf("%w; put the file back from a copy, or use another backup: this one has no sound earlier state of %s", err, Describe(f.Group))
 }
 
 func (s *Set) differsFromItsSum(ctx context.Context, name string) bool {
@@ -79,7 +89,7 @@ func (s *Set) isKnownAsDamaged(f file) bool {
 func (s *Set) damageIn(g Group) error {
 	for _, d := range s.damaged {
 		if d.log() == (log{g.Name, g.Shard}) && d.from <= g.Index {
-			return s.advise(d.err, d.Time)
+			return s.adviseAbout(d.file, d.err)
 		}
 	}
 	return nil

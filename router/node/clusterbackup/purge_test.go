@@ -240,6 +240,19 @@ func TestARestoreGoesAroundADamagedState(t *testing.T) {
 	}
 }
 
+func TestNoEarlierPointIsProposedForAGroupsOnlyState(t *testing.T) {
+	f, w, _ := sharingPacks(t)
+	f.create("late")
+	f.settle(w)
+	if err := os.Truncate(f.names("late-2*")[0], 50); err != nil {
+		t.Fatal(err)
+	}
+	_, err := f.restorable(time.Time{})
+	if !IsDamaged(err) || strings.Contains(err.Error(), "--at") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func TestWhenALivingGroupsStateEnds(t *testing.T) {
 	const day = 24 * time.Hour
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
