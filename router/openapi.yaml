@@ -3948,6 +3948,7 @@ components:
         partitions: {type: array, items: {type: string}}
         blocked: {type: array, items: {type: string}, description: 'Why draining makes no progress'}
         misplaced: {type: array, items: {type: string}, description: 'After a change of labels: the copies that they forbid'}
+        admitted: {type: array, items: {type: string}, description: 'After a change of labels: the groups that no longer exclude the node'}
     NodeChange:
       type: object
       description: 'Changes to a node. Omitted fields stay unchanged.'

@@ -92,6 +92,8 @@ type NodeDetail struct {
 	Blocked []string `json:"blocked,omitempty"`
 	// Misplaced describes the copies that its labels forbid. Only the answer to a change of labels has it.
 	Misplaced []string `json:"misplaced,omitempty"`
+	// Admitted lists the groups that excluded the node before that change, and no longer do.
+	Admitted []string `json:"admitted,omitempty"`
 }
 
 // NodeChange changes a node. Nil fields stay unchanged.

@@ -77,6 +77,7 @@ type Monitor interface {
 // Placer is implemented by placer.Placer.
 type Placer interface {
 	Cluster(cat *catalog.Catalog) *plan.Cluster
+	Admitted(cat *catalog.Catalog, was catalog.Node) []string
 	MisplacedOn(cat *catalog.Catalog, node string) []string
 	NearMiss(cat *catalog.Catalog, g policy.Group, stored map[string]string) string
 }

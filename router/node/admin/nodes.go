@@ -71,11 +71,13 @@ func unknownNode(node string) *api.Problem {
 
 // SetNode changes a node's labels or the group that it is dedicated to.
 func (adm *Admin) SetNode(ctx context.Context, node string, change api.NodeChange) (api.NodeDetail, error) {
+	var before catalog.Node
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		row, ok := cat.NodeNamed(node)
 		if !ok {
 			return nil, unknownNode(node)
 		}
+		before = row
 		dedicated := row.Dedicated
 		if change.Dedicated != nil {
 			if dedicated = *change.Dedicated; dedicated != "" && (!config.ValidName(dedicated) || dedicated == catalog.SystemGroup) {
@@ -101,6 +103,7 @@ func (adm *Admin) SetNode(ctx context.Context, node string, change api.NodeChang
 	detail := adm.Monitor.NodeDetail(node)
 	if err == nil && len(change.Labels) > 0 {
 		detail.Misplaced = adm.Placer.MisplacedOn(adm.Catalog.Current(), node)
+		detail.Admitted = adm.Placer.Admitted(adm.Catalog.Current(), before)
 	}
 	return detail, err
 }

@@ -45,11 +45,27 @@ func (pl *Placer) admits(cat *catalog.Catalog, before, after policy.Node) bool {
 	if maps.Equal(before.Labels, after.Labels) {
 		return false
 	}
+	return pl.Uncompiled() != "" || pl.admitted(cat, before, after) != nil
+}
+
+func (pl *Placer) admitted(cat *catalog.Catalog, before, after policy.Node) (groups []string) {
 	set, now := pl.PolicySet(), pl.Self.Clock.Now().UTC()
-	return pl.Uncompiled() != "" || slices.ContainsFunc(cat.Groups, func(group catalog.Group) bool {
-		g := policy.Group{Name: group.Name, Labels: group.Labels}
-		return set.Forbids(g, before, now) != nil && set.Forbids(g, after, now) == nil
-	})
+	for _, row := range cat.Groups {
+		g := policy.Group{Name: row.Name, Labels: row.Labels}
+		if set.Forbids(g, before, now) != nil && set.Forbids(g, after, now) == nil {
+			groups = append(groups, g.Name)
+		}
+	}
+	return groups
+}
+
+// Admitted returns the groups that excluded a node as it was, and don't exclude it now.
+func (pl *Placer) Admitted(cat *catalog.Catalog, was catalog.Node) []string {
+	row, isListed := cat.Node(was.ID)
+	if !isListed {
+		return nil
+	}
+	return pl.admitted(cat, unmeasured(was, policy.Available).Node, unmeasured(row, policy.Available).Node)
 }
 
 // hiddenLabels names the nodes that may store a group only because an operator's label hides a configured one.

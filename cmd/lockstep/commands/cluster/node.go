@@ -12,6 +12,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -258,12 +259,30 @@ NAME- removes one.`,
 			return cl.SetNode(ctx, args[0], change)
 		},
 		Table: func(w io.Writer, doc json.RawMessage) error {
-			return errors.Join(oneNode(w, doc), showMisplaced(w, doc))
+			return errors.Join(oneNode(w, doc), showMisplaced(w, doc), showRelabelling(w, doc, labels))
 		},
 	})
 	c.Flags().StringVar(&dedicated, "dedicated", "", "the only `GROUP` that may have a copy on it")
 	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`, or NAME-; repeat for more")
 	return c
+}
+
+// showRelabelling prints the groups that a node may now store, and the labels that it has although they were to be removed.
+func showRelabelling(w io.Writer, doc json.RawMessage, changes []string) error {
+	var n api.NodeDetail
+	if err := cli.DecodeAnswer(doc, &n); err != nil {
+		return err
+	}
+	if n.Admitted != nil {
+		fmt.Fprintln(w, "  admitted:", cli.Plain(n.Name+" may now store "+strings.Join(n.Admitted, ", ")+", which a policy kept from it"))
+	}
+	for _, change := range changes {
+		name, removes := strings.CutSuffix(change, "-")
+		if value, stays := n.Labels[name]; removes && stays {
+			fmt.Fprintln(w, "  kept:", cli.Plain(name+"="+value), "is in the node's configuration; remove it there, and restart the node")
+		}
+	}
+	return nil
 }
 
 // labelChanges reads NAME=VALUE and NAME-.
