@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -208,4 +209,19 @@ func testAnIndexInAFullGroup(t *testing.T) {
 	m.fillQuota("shop")
 	indexed := strings.Replace(onceSchema, `"key": ["nr"],`, `"key": ["nr"], "indexes": {"by_n": {"columns": ["n"]}},`, 1)
 	m.refuses("PUT", "/v1/groups/shop/schema", indexed, 409, "group_full", "quota")
+}
+
+func TestWritesStopAtOnceWhenTheOnlyDiskIsLow(t *testing.T) { simulate(t, testWritesStopAtOnce) }
+
+func testWritesStopAtOnce(t *testing.T) {
+	const total, path, bill = 100 << 30, "/v1/groups/shop/transactions", `{"procedure": "bill"}`
+	var free atomic.Uint64
+	free.Store(total / 2)
+	m := cluster(t, 1, 0, func(c *node.Config) { node.Disk(c, func() (uint64, uint64) { return free.Load(), total }) })[0]
+	m.createOnce("shop", `"n1"`)
+	created := time.Now()
+	awaits(t, "the node has looked at the group's copies", func() bool { return time.Since(created) > 2*time.Second })
+	free.Store(total / 50)
+	m.as("", "POST", path, bill) // its write to the log finds that out
+	m.refuses("POST", path, bill, 507, "disk_full", "nearly full")
 }

@@ -29,6 +29,7 @@ const (
 // guard keeps a node alive on a disk that fills although writes have stopped, or because other nodes still have room.
 type guard struct {
 	full     atomic.Bool
+	low      atomic.Bool              // at the last look, which each write of a log takes
 	patience atomic.Pointer[patience] // nil: no write waits
 	waited   atomic.Bool              // since the disk is full
 
@@ -53,6 +54,9 @@ func (m *Meter) floorOf(total uint64) int64 {
 
 // Full reports whether the rest of the disk is needed for the catalog and for flushes. It is quick.
 func (m *Meter) Full() bool { return m.guard.full.Load() }
+
+// Low reports whether the disk is below its reserve. It is quick, and newer than a Sample.
+func (m *Meter) Low() bool { return m.guard.low.Load() }
 
 // OpenSpare names the file with which the node keeps space aside. On a full disk it frees that space, so call it
 // before the node writes. A meter with a replaced Disk has no such file, because that couldn't change its numbers.
@@ -136,6 +140,7 @@ func (m *Meter) checkDisk(writing int64) (free, floor int64) {
 		return 0, 0
 	}
 	free, floor = int64(min(available, 1<<62)), m.floorOf(total)
+	m.guard.low.Store(available < cmp.Or(m.reserve, reserveOf(total)))
 	switch {
 	case free < writing+lastBytes:
 		m.makeRoom()
@@ -156,6 +161,9 @@ func (g *guard) grow(wanted, room int64) (grew bool, err error) {
 	}
 	g.halved = false
 	g.waited.Store(false)
+	if _, err := os.Stat(g.path); errors.Is(err, os.ErrNotExist) { // somebody may have deleted it
+		g.spare, g.inodes = 0, 0
+	}
 	size := min(wanted, g.spare+spareLeast, g.spare+room)
 	if g.path == "" || size <= g.spare {
 		return false, nil

@@ -150,6 +150,7 @@ func (m *Meter) measure() {
 			reserve = reserveOf(total)
 		}
 		m.space = Space{Total: roughly(total), Room: roughly(free - min(free, reserve))}
+		m.guard.low.Store(free < reserve)
 		if m.last.DiskLow { // ends only after some more room was freed, so that it doesn't flap
 			reserve += reserve / 4
 		}

@@ -112,6 +112,10 @@ func TestTheSpareFileIsFreedInTwoSteps(t *testing.T) {
 	want("just above the floor", 0, true)
 	free = total / 2
 	want("with room again", spareLeast, false)
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	want("after somebody has deleted it", spareLeast, false)
 }
 
 func TestADiskWithoutInodesHasNoSpace(t *testing.T) {

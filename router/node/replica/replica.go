@@ -41,7 +41,8 @@ type Replica struct {
 	caughtUp  atomic.Bool
 	retiring  atomic.Int64 // see SetRetiring; in Unix nanoseconds, or 0
 	disksFull atomic.Bool
-	locals    sync.Map // see Local
+	needsDisk atomic.Bool // see SetNeedsDisk
+	locals    sync.Map    // see Local
 
 	preventsReplay atomic.Bool // see PreventReplay
 	unverified     atomic.Bool // see Unverified
@@ -105,6 +106,10 @@ func (c *Replica) Retiring() (is, done bool) {
 // SetDisksFull stops or resumes writes because of full disks, and returns the previous state.
 func (c *Replica) SetDisksFull(full bool) (was bool) { return c.disksFull.Swap(full) }
 
+// SetNeedsDisk says whether the group has no majority without this node. Its writes then stop as soon as this
+// disk is low. SetDisksFull comes up to two seconds later, in which an upload can fill a small disk.
+func (c *Replica) SetNeedsDisk(needs bool) { c.needsDisk.Store(needs) }
+
 // checkWritable returns why the group accepts no updates now, or nil.
 func (c *Replica) checkWritable() error {
 	switch {
@@ -112,7 +117,7 @@ func (c *Replica) checkWritable() error {
 		return order.ErrDiverged
 	case c.State.Fault() != nil:
 		return order.ErrHeld
-	case c.disksFull.Load():
+	case c.disksFull.Load(), c.needsDisk.Load() && c.set.Self.Meter.Low():
 		return order.ErrDiskFull
 	}
 	return nil

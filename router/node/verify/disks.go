@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,9 @@ func (ver *Verifier) WatchReplicas() {
 // writes continue, and a replica on a full disk falls behind. The catalog is never
 // blocked, because moving a replica may be the way to free space.
 func (ver *Verifier) noteDisks(cat *catalog.Catalog, c *replica.Replica) {
+	voters := slices.DeleteFunc(slices.Clone(cat.VotingReplicas(c.Group)), func(p catalog.Replica) bool { return p.Leaving })
+	votes := slices.ContainsFunc(voters, func(p catalog.Replica) bool { return p.Node == ver.Self.ID })
+	c.SetNeedsDisk(c.Group != catalog.SystemGroup && votes && len(voters) <= 2)
 	low, few := ver.Monitor.LowDisks(cat, c.Group)
 	switch {
 	case c.SetDisksFull(few) == few:
