@@ -61,7 +61,7 @@ func (w *Writer) Purge(ctx context.Context, group string) (folders []string, err
 
 // ErrMayBeElsewhere means that a purge has removed all that it found, in a place that may not be the usual one.
 var ErrMayBeElsewhere = errors.New("files of the cluster's backup have vanished from backup.dir, and the group's may come back with them: " +
-	"if that is a share, check that it is mounted")
+	"if they are gone for good, this needs no action; if a share is not mounted, mount it")
 
 func (w *Writer) countLosses() int {
 	w.mu.Lock()
