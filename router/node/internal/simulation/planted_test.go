@@ -71,8 +71,15 @@ var plants = []struct {
 	}, "/sending/" + originalGroup},
 }
 
+// drainGuard switches off a second defence against the bug drain: the forbidden node wouldn't create the copy.
+var drainGuard = planted.Bug{
+	Name: "drain", File: "router/node/reconcile/forbidden.go",
+	Was: "return isForbidden && ",
+	Is:  `return planted != "drain" && isForbidden && `,
+}
+
 func plantAll(t *testing.T) string {
-	var bugs []planted.Bug
+	bugs := []planted.Bug{drainGuard}
 	for _, p := range plants {
 		bugs = append(bugs, p.Bug)
 	}
