@@ -165,6 +165,9 @@ func (t *transfer) write(w *file.Write) (r stepResult, p *api.Problem) {
 	if w.Step.Begin && t.local.isLate(w.Key, t.senderClock()) { // only its beginning, because an upload may outlast key_retention
 		return t.refuseUnlessFinished(w, idExpired(w.Key))
 	}
+	if refusal := t.checkRoom(w); refusal != nil {
+		return t.refuseUnlessFinished(w, refusal)
+	}
 	op, result := &Operation{AnyTime: w.Step.Cancel}, any(&r.Progress)
 	if w.Step.Finish {
 		op, result = finishing(w), &r.Stored

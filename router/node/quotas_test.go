@@ -221,6 +221,9 @@ func testWritesStopAtOnce(t *testing.T) {
 	m.createOnce("shop", `"n1"`)
 	created := time.Now()
 	awaits(t, "the node has looked at the group's copies", func() bool { return time.Since(created) > 2*time.Second })
+	free.Store(4<<30 + 1<<20) // the reserve, and a little more
+	m.refuses("PUT", "/v1/groups/shop/files/large", strings.Repeat("x", 600<<10), 507, "disk_full", "twice its size")
+	m.must("PUT", "/v1/groups/shop/files/small", "x")
 	free.Store(total / 50)
 	m.as("", "POST", path, bill) // its write to the log finds that out
 	m.refuses("POST", path, bill, 507, "disk_full", "nearly full")

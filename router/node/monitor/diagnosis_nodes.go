@@ -152,17 +152,24 @@ func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
 		add(api.Warning, fmt.Sprintf("the certificate of %s expires at %s", n.Name, c.Ends.Format(time.RFC3339)), "after that, nodes and clients can't connect to it",
 			fmt.Sprintf("lockstep cert node %s --overwrite, with its hosts, creates a new one; replace the old files, and the node loads them without a restart", n.Name))
 	}
+	makeRoom := "make room, or move copies elsewhere"
+	if n.DiskFree != nil && *n.DiskFree > mostDefaultReserve {
+		makeRoom = "lower the node's --disk-reserve, or " + makeRoom
+	}
 	switch {
 	case n.DiskLow && len(blockedByDisk(n.Name, s)) > 0:
 		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "too few copies have disk space, so these groups take no writes (507 disk_full): "+strings.Join(blockedByDisk(n.Name, s), ", "),
-			"make room, or move copies elsewhere; writes resume automatically")
+			makeRoom+"; writes resume automatically")
 	case n.DiskLow:
-		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "on a full disk its copies fall behind, and the others continue", "make room, or move copies elsewhere")
+		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "on a full disk its copies fall behind, and the others continue", makeRoom)
 	case n.DiskFree != nil && *n.DiskFree < float64(*cmp.Or(n.DiskWarning, new(config.DefaultDiskWarning)))/100:
 		add(api.Warning, fmt.Sprintf("the disk of %s has %.0f%% free", n.Name, *n.DiskFree*100), "when it is full, writes stop (507 disk_full)", "make room, or move copies elsewhere")
 	}
 	return out
 }
+
+// mostDefaultReserve is the free share above which only an operator's own reserve makes a disk low.
+const mostDefaultReserve = 0.25
 
 // blockedByDisk returns the groups whose writes are blocked by a node's full disk.
 func blockedByDisk(node string, s *api.ClusterStatus) (names []string) {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/measure"
 	"lockstep/router/node/process"
@@ -70,6 +71,13 @@ func (c *Replica) LacksRoom() bool {
 
 // WaitsForDisks reports whether the group takes no writes, because too many of its disks are nearly full.
 func (c *Replica) WaitsForDisks() bool { return c.disksFull.Load() }
+
+var _ router.DiskRoom = (*Replica)(nil)
+
+// WouldFillDisk implements router.DiskRoom. It knows only this node's disk.
+func (c *Replica) WouldFillDisk(bytes int64) bool {
+	return c.needsDisk.Load() && c.checkWritable() == nil && !c.set.Self.Meter.Spares(c.set.Self.Ctx, bytes)
+}
 
 // mayFlush is false on a full disk, whose rest the catalog needs. The log has all that is left out.
 func (c *Replica) mayFlush() bool { return c.Group == catalog.SystemGroup || !c.set.Self.Meter.Full() }
