@@ -24,3 +24,9 @@ func AddsData(op *program.Operation, params value.Value) bool {
 	decode([]byte(params.Field(2).Str()), &step) // Run refuses a step that can't be read
 	return step.Begin || params.Field(0).Str() != ""
 }
+
+// OnlyRemoves reports whether a transaction's source removes files or cancels an upload.
+func OnlyRemoves(source []byte) bool {
+	name := program.OperationName(source)
+	return name == opRemove || name == opCancel || name == opPrune
+}

@@ -93,6 +93,14 @@ func IsOperation(source []byte) bool {
 	return bytes.HasPrefix(source, []byte(operationPrefix)) || bytes.HasPrefix(source, []byte(ownPrefix))
 }
 
+// OperationName returns the name of an operation, or "" for another source.
+func OperationName(source []byte) string {
+	if !IsOperation(source) {
+		return ""
+	}
+	return string(bytes.SplitN(source, []byte(" "), 3)[1])
+}
+
 // OwnOperation returns the name of a group's own operation without targets, or "" for another source.
 func OwnOperation(source []byte) string {
 	if name, ok := bytes.CutPrefix(source, []byte(ownPrefix)); ok {

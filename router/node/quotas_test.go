@@ -227,4 +227,5 @@ func testWritesStopAtOnce(t *testing.T) {
 	free.Store(total / 50)
 	m.as("", "POST", path, bill) // its write to the log finds that out
 	m.refuses("POST", path, bill, 507, "disk_full", "nearly full")
+	m.must("DELETE", "/v1/groups/shop/files/small", "")
 }

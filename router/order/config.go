@@ -77,6 +77,8 @@ type Config struct {
 	// Began returns when the execution of the entries began whose replies are being delivered.
 	// Nil: not known; then BatchTime has no effect.
 	Began func() time.Time
+	// FreesSpace reports whether the source of a transaction can only remove data. It is optional.
+	FreesSpace func(source []byte) bool
 	// Shut returns why the group accepts no changes at present: ErrDiverged, ErrDiskFull or
 	// ErrHeld, or nil if it accepts them. It is called for each request, under a lock. Nil: changes
 	// are always accepted.

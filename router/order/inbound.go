@@ -80,7 +80,7 @@ func (o *Orderer) admitForeign(in *inbound, a *peerRequest, now int64) {
 		in.refusal(a.number, statusExpired)
 		return
 	}
-	if err := o.shut(a.kind); err != nil {
+	if err := o.shut(a.kind, a.source); err != nil {
 		in.refusal(a.number, statusOf(err))
 		return
 	}

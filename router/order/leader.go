@@ -76,7 +76,7 @@ func (o *Orderer) addFirstEntry(next view) {
 		return
 	}
 	kind, raw := rawForm(r)
-	err := o.shut(kind)
+	err := o.shut(kind, nil)
 	if kind == entry.KindBatch {
 		err = ErrDiverged
 	}

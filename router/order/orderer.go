@@ -200,7 +200,7 @@ func (o *Orderer) admit(r *Request, now int64) error {
 		return ErrDeadline
 	}
 	kind, raw := rawForm(r)
-	if err := o.shut(kind); err != nil {
+	if err := o.shut(kind, r.Item.Source); err != nil {
 		return err
 	}
 	r.size = itemOverhead + len(raw) + len(r.Item.ID.Key) + len(r.Item.ID.Caller) + len(r.Item.Token) + len(r.Item.Params) + len(r.Item.Source)

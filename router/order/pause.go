@@ -59,13 +59,15 @@ func (o *Orderer) resume() {
 // shut returns why the group accepts no entry of this kind at present. Entries that can end that
 // state are accepted: comparisons of copies that differ, everything but users' writes if disks are
 // full, and the order to skip a transaction that copies have stopped at.
-func (o *Orderer) shut(kind entry.Kind) error {
+// source is that of a transaction. Full disks let it pass if it only frees space.
+func (o *Orderer) shut(kind entry.Kind, source []byte) error {
 	if o.cfg.Shut == nil {
 		return nil
 	}
 	switch err := o.cfg.Shut(); {
 	case err == ErrDiverged && (kind == entry.KindCheckpoint || kind == entry.KindVerdict),
 		err == ErrDiskFull && kind != entry.KindBatch && kind != entry.KindSchema,
+		err == ErrDiskFull && o.cfg.FreesSpace != nil && o.cfg.FreesSpace(source),
 		err == ErrHeld && kind == entry.KindSkip:
 		return nil
 	default:

@@ -86,6 +86,7 @@ type peerRequest struct {
 	conditional bool
 	id          entry.ID
 	raw         []byte
+	source      []byte // of a transaction, within raw
 }
 
 // decodeRequests reads a frame of requests, all or nothing. The result refers to the frame's bytes,
@@ -151,6 +152,7 @@ func (f *fields) body(a *peerRequest) error {
 			return err
 		}
 		a.id, a.raw, f.src = it.ID, f.src[:len(f.src)-len(rest)], rest
+		a.source = it.Source
 		return nil
 	}
 	n := f.uvarint()

@@ -55,6 +55,13 @@ func (m *Meter) floorOf(total uint64) int64 {
 // Full reports whether the rest of the disk is needed for the catalog and for flushes. It is quick.
 func (m *Meter) Full() bool { return m.guard.full.Load() }
 
+// MostUnflushed limits a copy's write buffer, so that two fit into half of the spare file. Otherwise a flush on a
+// small disk could wait for ever, and its copy could not be removed. It is 0 if the disk can't be measured.
+func (m *Meter) MostUnflushed() int64 {
+	_, floor := m.checkDisk(0)
+	return floor / 4
+}
+
 // Low reports whether the disk is below its reserve. It is quick, and newer than a Sample.
 func (m *Meter) Low() bool { return m.guard.low.Load() }
 

@@ -15,7 +15,11 @@ const maxRowShare = 1 << 30
 // memTableBytes returns the size of the write buffer for the next replica.
 func (rs *Set) memTableBytes() int {
 	buffers := config.ExpectedGroups * config.MemTablesPerStore * max(int(rs.serving.Load()), 1)
-	return min(max(rs.Self.Config.MemTableBytes/buffers, store.MinMemTableBytes), store.MaxMemTableBytes)
+	bytes := rs.Self.Config.MemTableBytes / buffers
+	if most := rs.Self.Meter.MostUnflushed(); most > 0 {
+		bytes = min(bytes, int(most))
+	}
+	return min(max(bytes, store.MinMemTableBytes), store.MaxMemTableBytes)
 }
 
 // shareRows divides the memory for rows anew, and takes it back from idle replicas that have too much.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/engine"
+	"lockstep/engine/file"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/store"
@@ -120,7 +121,8 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 	o, err := order.New(order.Config{
 		Group: name, Self: uint64(rs.Self.ID), Session: c.session,
 		Log: groupLog{log, rs.timings.commit.WithLabelValues(name)}, Peers: orderPeers{rs.Peers}, Logger: rs.Self.Log, Pipeline: pipelineOf(rs.Self.Config.Profile),
-		Stamp: rs.Self.Clock.Now, Shut: c.checkWritable, Began: func() time.Time { return time.Unix(0, c.began.Load()) },
+		Stamp: rs.Self.Clock.Now, Shut: c.checkWritable, FreesSpace: file.OnlyRemoves,
+Began: func() time.Time { return time.Unix(0, c.began.Load()) },
 		Lead: func(term uint64) *order.Request { return rs.Hooks.FirstEntry(c, term) },
 	})
 	if err != nil {
