@@ -55,8 +55,15 @@ func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topi
 
 // runFile executes an operation of files. Speculation never does.
 func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
-	if m.refusesGrowth() && file.AddsData(c.Operation, c.Params) { // its pieces can't be undone
-		return value.Value{}, 0, m.refuseAsFull()
+	if m.refusesGrowth() { // pieces can't be undone, so the quota judges before
+		r := file.Reader{Source: overlayRecords{&m.executor}}
+		adds := r.AddsData(c.Operation, c.Params)
+		if r.Err() != nil {
+			return value.Value{}, 0, r.Err()
+		}
+		if adds {
+			return value.Value{}, 0, m.refuseAsFull()
+		}
 	}
 	env := file.Env{Caller: c.Caller, Revision: c.Revision, NowMillis: c.NowMillis}
 	if m.format >= FormatGuards {

@@ -269,3 +269,20 @@ func TestARestoringItemPassesTheQuotaAndCounts(t *testing.T) {
 		t.Errorf("the next transaction got %+v, or the count was wrong", v)
 	}
 }
+
+func TestAFullGroupTakesASmallerFileForALargerOne(t *testing.T) {
+	l := newQuotaLab(t)
+	put := func(bytes int) outcome.Reply {
+		w := file.Write{Path: "a", Key: fmt.Sprint(bytes), Data: make([]byte, bytes), Step: file.Step{Begin: true, Finish: true}}
+		return l.run("root", w.Operation())
+	}
+	l.must(put(5000))
+	l.leaveRoom(0)
+	if v := put(5001); !v.IsFull() {
+		t.Errorf("a larger file got %+v", v)
+	}
+	l.must(put(100))
+	if q := l.machine.Position().Quota; q.Full() || l.measure() {
+		t.Errorf("after the smaller file, the quota is %+v", q)
+	}
+}

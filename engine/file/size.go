@@ -15,14 +15,20 @@ func ContentBytes[K string | []byte](recordKey K, stored []byte) int64 {
 	return s.Bytes + s.UploadBytes
 }
 
-// AddsData reports whether an operation begins an upload or has data for one.
-func AddsData(op *program.Operation, params value.Value) bool {
+// AddsData reports whether an operation begins an upload or has data for one. An upload of a single
+// piece adds nothing if it replaces a larger file.
+func (r *Reader) AddsData(op *program.Operation, params value.Value) bool {
 	if op.Name != opWrite {
 		return false
 	}
 	var step Step
 	decode([]byte(params.Field(2).Str()), &step) // Run refuses a step that can't be read
-	return step.Begin || params.Field(0).Str() != ""
+	data := params.Field(0).Str()
+	if step.Begin && step.Finish {
+		replaced := r.File(op.Targets[0])
+		return replaced == nil || int64(len(data)) >= replaced.Size
+	}
+	return step.Begin || data != ""
 }
 
 // OnlyRemoves reports whether a transaction's source removes files or cancels an upload.

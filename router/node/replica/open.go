@@ -122,8 +122,8 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 		Group: name, Self: uint64(rs.Self.ID), Session: c.session,
 		Log: groupLog{log, rs.timings.commit.WithLabelValues(name)}, Peers: orderPeers{rs.Peers}, Logger: rs.Self.Log, Pipeline: pipelineOf(rs.Self.Config.Profile),
 		Stamp: rs.Self.Clock.Now, Shut: c.checkWritable, FreesSpace: file.OnlyRemoves,
-Began: func() time.Time { return time.Unix(0, c.began.Load()) },
-		Lead: func(term uint64) *order.Request { return rs.Hooks.FirstEntry(c, term) },
+		Began: func() time.Time { return time.Unix(0, c.began.Load()) },
+		Lead:  func(term uint64) *order.Request { return rs.Hooks.FirstEntry(c, term) },
 	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the orderer of group %s: %w", name, err), rs.host.StopGroup(context.Background(), cfg.Shard))
