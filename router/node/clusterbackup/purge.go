@@ -52,11 +52,27 @@ func (w *Writer) Purge(ctx context.Context, group string) (folders []string, err
 			folders = append(folders, f.Place)
 		}
 	}
-	losses := w.countLosses()
-	if err == nil && (losses > lossesBefore || losses > 0 && len(folders) == 0) {
-		err = ErrMayBeElsewhere
+	if err != nil {
+		return folders, err
 	}
-	return folders, err
+	return folders, w.judgePurge(group, len(folders) > 0, lossesBefore)
+}
+
+// judgePurge doubts a purge that has met a loss of files, or that finds nothing after one. A purge that has
+// found the group's files since the last loss ends that doubt, because the place is then the usual one.
+func (w *Writer) judgePurge(group string, hasFound bool, lossesBefore int) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if hasFound && w.losses > 0 {
+		if w.lossesAtPurge == nil {
+			w.lossesAtPurge = map[string]int{}
+		}
+		w.lossesAtPurge[group] = w.losses
+	}
+	if w.losses > lossesBefore || w.losses > w.lossesAtPurge[group] {
+		return ErrMayBeElsewhere
+	}
+	return nil
 }
 
 // ErrMayBeElsewhere means that a purge has removed all that it found, in a place that may not be the usual one.

@@ -139,7 +139,8 @@ func TestAPurgeDoubtsAPlaceThatIsNotMounted(t *testing.T) {
 	f, w, _ := sharingPacks(t)
 	delete(f.logs, "tenant")
 	f.settle(w)
-	if err := os.Rename(w.Place(), filepath.Join(t.TempDir(), "away")); err != nil {
+	away := filepath.Join(t.TempDir(), "away")
+	if err := os.Rename(w.Place(), away); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the backup has begun anew by the second
@@ -149,6 +150,20 @@ func TestAPurgeDoubtsAPlaceThatIsNotMounted(t *testing.T) {
 			}
 			return nil
 		})
+	}
+
+	if err := errors.Join(os.RemoveAll(w.Place()), os.Rename(away, w.Place())); err != nil {
+		t.Fatal(err)
+	}
+	f.during(w, func() error { // the files that were written meanwhile are lost now
+		if _, err := w.Purge(t.Context(), "tenant"); !errors.Is(err, ErrMayBeElsewhere) {
+			return err
+		}
+		return nil
+	})
+	f.purge(w, "tenant")
+	if names := f.names("tenant*"); len(names) > 0 {
+		t.Errorf("%v are left", names)
 	}
 }
 

@@ -134,7 +134,8 @@ type Writer struct {
 
 	reached, full, checked time.Time
 	note                   Note
-	losses                 int // counts the times that files were found to be lost
+	losses                 int            // counts the times that files were found to be lost
+	lossesAtPurge          map[string]int // by group, when a purge last found its files
 
 	looking, proving, checking, tidying, removing, advising, expiring chore
 
