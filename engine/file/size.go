@@ -31,8 +31,8 @@ func (r *Reader) AddsData(op *program.Operation, params value.Value) bool {
 	return step.Begin || data != ""
 }
 
-// OnlyRemoves reports whether a transaction's source removes files or cancels an upload.
+// OnlyRemoves reports whether a transaction's source removes files, uploads or their old content.
 func OnlyRemoves(source []byte) bool {
 	name := program.OperationName(source)
-	return name == opRemove || name == opCancel || name == opPrune
+	return name == opRemove || name == opCancel || name == opPrune || name == opHousekeep
 }
