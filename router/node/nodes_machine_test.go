@@ -141,7 +141,13 @@ func TestSlowWritesStopBeforeADiskIsFull(t *testing.T) {
 	answers(n1, 507)
 	answers(n2, 507)
 	for _, n := range []*member{n1, n2} {
-		wantParts(t, n.must("POST", path+"?dry_run=true", string(deposit)), `"held":"the disks`)
+		// The primary refuses as soon as its own disk is low. Dry runs learn of that with the next report.
+		eventually(t, func() error {
+			if text := n.must("POST", path+"?dry_run=true", string(deposit)); !strings.Contains(text, `"held":"the disks`) {
+				return fmt.Errorf("a dry run at %s names no full disk: %s", n.cfg.Name, text)
+			}
+			return nil
+		})
 		wantParts(t, n.must("PUT", "/v1/groups/bank/schema?dry_run=true", "{}"), `"held":"the disks`)
 	}
 	if text := n2.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a", ""); !strings.Contains(text, `"balance":`) {
