@@ -77,7 +77,8 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 		replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers),
 	}
 	makeStoresPatient()
-	if s.dir = filepath.Clean(dirs[0]); f.disk != nil {
+	s.dir = filepath.Clean(dirs[0])
+	if f.disk != nil {
 		storeDisks.Store(s.dir, f.disk)
 	}
 	store, err := openLibraryStore(cfg, busy, dirs, walDirs)

@@ -145,7 +145,8 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 				set(o.Node, true)
 			}
 		}
-		if a.Votes = 0; votes(func(*target.Node) bool { return true }) < wanted {
+		a.Votes = 0
+		if votes(func(*target.Node) bool { return true }) < wanted {
 			a.Votes = wanted
 		}
 	}

@@ -30,6 +30,5 @@
 //
 // It never wipes a replica unless the catalog has caught up and lists this node. It never creates
 // a data replica from a stale catalog, or a joining one that its policy forbids, and it never reopens a former shard.
-// If a newer version wrote a
-// catalog that it can't read, it logs why and leaves all replicas as they are.
+// If a newer version wrote a catalog that it can't read, it logs why and leaves all replicas as they are.
 package reconcile
