@@ -9,7 +9,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import cluster
-from support import PATIENCE, Async, Blocking, Mock
+from support import PATIENCE, Async, Blocking, Mock, eventually
 
 from lockstep import (
     AsyncClient,
@@ -155,7 +155,8 @@ class Transaction(Blocking, unittest.TestCase):
             value = self.increment(tx)
             if kept:
                 self.set_balance(0)
-                pass_on(*kept[0])
+                # The node may lag behind that write. It then sees a difference, and records nothing.
+                eventually(lambda: pass_on(*kept[0])[1] == 200)
                 raise KeyError("the second attempt fails")
             return value
 
