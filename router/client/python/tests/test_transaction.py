@@ -83,6 +83,8 @@ class Transaction(Blocking, unittest.TestCase):
             keys.append(new_id())
             if len(keys) == 1:
                 self.set_balance(10)
+                # A lagging node sees the difference only later.
+                self.failure(Problem, eventually, lambda: tx.sql("select 1") is None)
                 self.failure(Problem, tx.execute, [create(keys[0])])
             else:
                 tx.execute([create(keys[1])])
