@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -237,9 +238,17 @@ func Assign(ctx context.Context, n *Node, group, task string, holder *Node, reas
 		a.Holder = uint64(holder.self.ID)
 	}
 	c := n.replicas.Get(group)
+	before := c.State.Tasks().Epoch
 	for {
-		committed, err := c.Assign(ctx, c.State.Tasks().Epoch, a)
-		if committed || err != nil {
+		tasks := c.State.Tasks()
+		now, _ := tasks.Find(task)
+		if hasArrived := now.Epoch > before && now.Text == a.Text && now.Holder == a.Holder; hasArrived {
+			return nil
+		}
+		committed, err := c.Assign(ctx, tasks.Epoch, a)
+		// A busy machine may cause an election at any time. A repeat is safe, because each epoch is taken once.
+		mayRepeat := errors.Is(err, order.ErrOutcomeUnknown) && ctx.Err() == nil
+		if committed || err != nil && !mayRepeat {
 			return err
 		}
 	}
