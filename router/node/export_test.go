@@ -359,6 +359,9 @@ func (n *Node) OrderPatiently(group string) <-chan error {
 // Follows returns the catalog state stored in a group's local replica.
 func (n *Node) Follows(group string) engine.Position { return n.replicas.Get(group).State.Position() }
 
+// WaitsForDisks reports whether a group's writes have stopped because of the nodes' reports.
+func (n *Node) WaitsForDisks(group string) bool { return n.replicas.Get(group).WaitsForDisks() }
+
 // KnowFormat sets the newest format that a node supports.
 func KnowFormat(c *config.Config, newest uint32) { c.Overrides.NewestFormat = newest }
 
