@@ -185,7 +185,7 @@ func (m *member) must(method, path, body string) string {
 		kind = "application/yaml"
 	}
 	var status int
-	// A busy machine may cause an election at any time. A read that meets one is repeated, as clients do.
+	// A busy machine may cause an election at any time. A request that meets one and had no effect is repeated, as clients do.
 	// So is a change that asks for it: a connection may outlive a simulated crash, and get that answer at once.
 	// And so is a handover that was too slow.
 	text := wait.Until(m.t, "a majority answers "+path, func() (text string, answered bool) {
@@ -193,7 +193,9 @@ func (m *member) must(method, path, body string) string {
 		if status == http.StatusGatewayTimeout && strings.Contains(text, "repeat the request to wait for it") || strings.Contains(text, "did not take over in time") {
 			return text, false
 		}
-		return text, method != "GET" || status != http.StatusServiceUnavailable || !strings.Contains(text, `"code":"no_quorum"`)
+		metElection := status == http.StatusServiceUnavailable && strings.Contains(text, `"code":"no_quorum"`)
+		hadNoEffect := method == "GET" || strings.Contains(text, `"outcome":"not_applied"`)
+		return text, !metElection || !hadNoEffect
 	})
 	if status/100 != 2 {
 		m.t.Fatalf("%s %s at %s: %d %s", method, path, m.cfg.Name, status, text)
