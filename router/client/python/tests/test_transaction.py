@@ -157,7 +157,7 @@ class Transaction(Blocking, unittest.TestCase):
             value = self.increment(tx)
             if kept:
                 self.set_balance(0)
-                # The node may lag behind that write. It then sees a difference, and records nothing.
+                # A node that lags behind that write sees a difference, and records nothing.
                 eventually(lambda: pass_on(*kept[0])[1] == 200)
                 raise KeyError("the second attempt fails")
             return value
