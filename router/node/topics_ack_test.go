@@ -143,6 +143,7 @@ func TestAReceiveFromAClosedWindowIsRetriedInAnOpenOne(t *testing.T) {
 
 	// Only the receive is refused, so the request as a whole has had an effect.
 	used.Store(100)
+	m.awaitRedrive("disk_full")
 	// The first refusals come before the node's report. A late report would stop writes again after the room is back.
 	awaits(t, "the disk is reported", func() bool { return m.WaitsForDisks("queue") })
 	wantParts(t, receive(), "disk_full", `"outcome":"unknown"`)
